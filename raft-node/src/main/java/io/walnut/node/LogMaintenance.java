@@ -2,7 +2,7 @@ package io.walnut.node;
 
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.keys.IdempotencyLog;
-import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.state.SubmitException;
@@ -20,7 +20,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 
 /**
@@ -30,14 +29,13 @@ import java.util.concurrent.ScheduledExecutorService;
 final class LogMaintenance implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofMillis(250);
 
-    private final RaftGroupNode group;
+    private final RaftMember group;
     private final GroupLeader leader;
     private final PageReader pages;
     private final int entryBytes;
     private final ProducerExpiry producers;
     private final RetentionScheduler retention;
-    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(
-            Thread.ofPlatform().daemon().name("log-maintenance").factory());
+    private final ScheduledExecutorService timer;
 
     /** Used only by {@link #correctTime}. */
     private CompletableFuture<?> rewinding = CompletableFuture.completedFuture(null);
@@ -49,7 +47,8 @@ final class LogMaintenance implements AutoCloseable {
     private CompletableFuture<?> forgetting = CompletableFuture.completedFuture(null);
 
     /** Starts retention and the other periodic tasks. */
-    LogMaintenance(RaftGroupNode group, GroupLeader leader, NodeConfig config) {
+    LogMaintenance(RaftMember group, GroupLeader leader, NodeConfig config, long heapBytes) {
+        this.timer = group.environment().newTimer("log-maintenance");
         this.group = group;
         this.leader = leader;
         this.entryBytes = config.limits().entryBytes();
@@ -64,7 +63,9 @@ final class LogMaintenance implements AutoCloseable {
                 this::expiryTime,
                 config.limits().entryBytes(),
                 producers,
-                config.dataDir());
+                config.dataDir(),
+                heapBytes,
+                group.environment());
         repeatWhileLeader("upgrade the state", () -> leader.proposeStateVersion(neededStateVersion()));
         repeatWhileLeader("finalize the upgrade", this::finalizeUpgrade);
         repeatWhileLeader("correct the time of the logs", this::correctTime);
@@ -115,7 +116,7 @@ final class LogMaintenance implements AutoCloseable {
 
     /** Blocks only while a changed schedule is committed. */
     private void finalizeUpgrade() {
-        Optional<ClusterClock.Time> now = group.writes().clock().now();
+        Optional<ClusterClock.Time> now = group.clock().now();
         try {
             if (now.isPresent()) {
                 leader.finalizer().step(now.get().earliestMs());
@@ -142,10 +143,7 @@ final class LogMaintenance implements AutoCloseable {
         List<Command.AppendItem> due =
                 storingKeys.isDone() ? IdempotencyLog.dueBatches(pages.index(), entryBytes) : List.of();
         if (!due.isEmpty()) {
-            group.writes()
-                    .clock()
-                    .now()
-                    .ifPresent(now -> storingKeys = leader.submit(new Command.Append(now.millis(), due)));
+            group.clock().now().ifPresent(now -> storingKeys = leader.submit(new Command.Append(now.millis(), due)));
         }
     }
 
@@ -162,8 +160,7 @@ final class LogMaintenance implements AutoCloseable {
     }
 
     private Optional<Command.Rewind> dueRewind() {
-        return group.writes()
-                .clock()
+        return group.clock()
                 .now()
                 .filter(now -> now.agreed() && pages.index().needsRewind(now.millis()))
                 .map(now -> new Command.Rewind(now.millis()));

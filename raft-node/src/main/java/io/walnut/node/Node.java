@@ -16,6 +16,7 @@ import io.walnut.node.raft.LeaderRequests;
 import io.walnut.node.raft.MemberReports;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
+import io.walnut.node.raft.RatisMember;
 import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
@@ -26,12 +27,9 @@ import io.walnut.node.security.OwnerOnly;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.cluster.ClusterOperations;
 import io.walnut.node.service.cluster.ForwardedCalls;
-import io.walnut.node.service.group.CapacityWatch;
-import io.walnut.node.service.group.GroupLeader;
-import io.walnut.node.service.group.GroupReplica;
 import io.walnut.node.support.BuildVersion;
 import io.walnut.node.task.CriticalSection;
-import io.walnut.node.tier.TieredStorage;
+import io.walnut.node.task.Environment;
 import io.walnut.text.SystemErrors;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -44,8 +42,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -71,23 +67,15 @@ public final class Node implements AutoCloseable {
 
     private final NodeConfig config;
     private final RaftGroupNode group;
-    private final GroupLeader leader;
-    private final TieredStorage tier;
+    private final LogGroup logs;
     private final GrpcServer grpc;
     private final AtomicBoolean stopping = new AtomicBoolean();
-    private final Deque<AutoCloseable> opened;
+    private final OpenParts opened;
 
-    private Node(
-            NodeConfig config,
-            RaftGroupNode group,
-            GroupLeader leader,
-            TieredStorage tier,
-            GrpcServer grpc,
-            Deque<AutoCloseable> opened) {
+    private Node(NodeConfig config, RaftGroupNode group, LogGroup logs, GrpcServer grpc, OpenParts opened) {
         this.config = config;
         this.group = group;
-        this.leader = leader;
-        this.tier = tier;
+        this.logs = logs;
         this.grpc = grpc;
         this.opened = opened;
     }
@@ -141,39 +129,38 @@ public final class Node implements AutoCloseable {
     private static Node open(
             NodeConfig config, UnaryOperator<RaftOptions> member, boolean embedded, Consumer<Throwable> onFailure)
             throws StartException {
-        Deque<AutoCloseable> opened = new ArrayDeque<>();
+        OpenParts opened = new OpenParts();
         try {
-            DataDirectory directory = opened(opened, DataDirectory.open(config.dataDir()));
+            DataDirectory directory = opened.add(DataDirectory.open(config.dataDir()));
             // The data directory may be a volume that others can read, and no launcher sets the umask for embedded
             // logs.
             Files.createDirectories(directory.raft(), OwnerOnly.directory(directory.raft()));
-            NodeMetrics metrics = new NodeMetrics(opened(opened, NodeTracing.start(config)));
-            AccessControl access = opened(opened, AccessControl.start(config, metrics, InstantSource.system()));
+            NodeMetrics metrics = new NodeMetrics(opened.add(NodeTracing.start(config)));
+            AccessControl access = opened.add(AccessControl.start(config, metrics, InstantSource.system()));
             RaftOptions raft =
                     options(config, directory.raft()).withAccess(access).withWalObserver(metrics.walObserver());
             MemberReports reports = new MemberReports();
             raft = reports.servedBy(NodeTracing.asFollower(member.apply(raft), metrics.tracing));
             LeaderRequests toLeader = new LeaderRequests();
             raft = toLeader.servedBy(raft);
-            TieredStorage tier = opened(opened, new TieredStorage(config));
-            RaftGroupNode group = opened(opened, RaftGroupNode.start(raft, onFailure));
-            group.logs().readArchiveWith(tier.reader());
-            GroupReplica replica = opened(opened, new GroupReplica(group, config.nodeId(), directory.keys()));
-            GroupLeader leader = opened(opened, new GroupLeader(group, replica, config, metrics));
-            LogMaintenance maintenance = opened(opened, new LogMaintenance(group, leader, config));
-            opened(opened, new CapacityWatch(group, leader, config));
-            opened(opened, tier.start(group, leader, metrics, raft.groupDirectory()));
+            Optional<ObjectStore> store = config.tierStore().isEmpty()
+                    ? Optional.empty()
+                    : Optional.of(
+                            opened.add(ObjectStores.open(config.tierStore().get())));
+            RaftGroupNode group = opened.add(RaftGroupNode.start(raft, onFailure));
+            var resources = new LogGroup.Resources(
+                    Runtime.getRuntime().maxMemory(), raft.groupDirectory(), directory.keys(), store);
+            LogGroup logs =
+                    opened.add(new LogGroup(new RatisMember(group, Environment.system()), resources, config, metrics));
             ClusterOperations cluster =
                     new ClusterOperations(group, reports, config, BuildVersion.version(), InstantSource.system());
-            NodeService service = opened(
-                    opened,
-                    new NodeService(replica, leader, maintenance::compact, cluster::unfilteredStatus, config, metrics));
+            NodeService service = opened.add(new NodeService(
+                    logs.replica(), logs.leader(), logs::compact, cluster::unfilteredStatus, config, metrics));
             // A client of its own, so that backups share no connections or retry budget with readers.
             ObjectStore packsForBackups = embedded || config.tierStore().isEmpty()
                     ? null
-                    : opened(opened, ObjectStores.open(config.tierStore().get()));
-            GrpcServer grpc = opened(
-                    opened,
+                    : opened.add(ObjectStores.open(config.tierStore().get()));
+            GrpcServer grpc = opened.add(
                     embedded
                             ? GrpcServer.startInProcess(config, service, metrics)
                             : GrpcServer.start(
@@ -185,10 +172,10 @@ public final class Node implements AutoCloseable {
                                             group,
                                             config,
                                             service.imports(),
-                                            leader.finalizer(),
-                                            tier.admin(),
+                                            logs.leader().finalizer(),
+                                            logs.tier().admin(),
                                             packsForBackups)));
-            Node node = new Node(config, group, leader, tier, grpc, opened);
+            Node node = new Node(config, group, logs, grpc, opened);
             if (embedded) {
                 return node;
             }
@@ -197,40 +184,36 @@ public final class Node implements AutoCloseable {
             if (config.rest().port() != 0) {
                 var address =
                         new InetSocketAddress(config.bindHost(), config.rest().port());
-                RestPort port =
-                        opened(opened, RestPort.open(address, RestPort.Limits.of(config), rest, access, metrics));
-                opened.push(port::drain);
-                opened.push(service); // ends the tails, for which the port would wait
+                RestPort port = opened.add(RestPort.open(address, RestPort.Limits.of(config), rest, access, metrics));
+                opened.<AutoCloseable>add(port::drain);
+                opened.add(service); // ends the tails, for which the port would wait
                 LOG.info("node={} rest={}: serving records over HTTP", config.nodeId(), address.getPort());
             }
             if (config.kafka().port() != 0) {
                 KafkaModule.load()
                         .start(
                                 new KafkaModule.NodeParts(config, service, cluster, forwarded, access, metrics),
-                                opened::push);
+                                opened::add);
                 LOG.info(
                         "node={} kafka={}: listening for Kafka clients",
                         config.nodeId(),
                         config.kafka().port());
             }
-            opened(opened, service.lag().monitor()).start(metrics);
-            NodeGauges.register(metrics, group, leader, node::health);
+            opened.add(service.lag().monitor()).start(metrics);
+            NodeGauges.register(metrics, group, logs.leader(), node::health);
             // Also without a console of its own, because the consoles of the other members ask for its report.
             Api api = Api.of(config, service, cluster, metrics);
-            opened(
-                    opened,
-                    new HttpPort(
-                            new InetSocketAddress(
-                                    config.bindHost(), config.ports().http()),
-                            access,
-                            node::health,
-                            metrics,
-                            Map.of(
-                                    "version",
-                                    BuildVersion.version(),
-                                    "java",
-                                    Runtime.version().toString()),
-                            config.console().shows() == ConsoleConfig.Shows.NONE ? null : api));
+            opened.add(new HttpPort(
+                    new InetSocketAddress(config.bindHost(), config.ports().http()),
+                    access,
+                    node::health,
+                    metrics,
+                    Map.of(
+                            "version",
+                            BuildVersion.version(),
+                            "java",
+                            Runtime.version().toString()),
+                    config.console().shows() == ConsoleConfig.Shows.NONE ? null : api));
             grpc.serving(true);
             LOG.info(
                     "node={} cluster={} data={} client={} peer={} http={}: started",
@@ -242,17 +225,12 @@ public final class Node implements AutoCloseable {
                     config.ports().http());
             return node;
         } catch (IOException e) {
-            closeAll(opened);
+            opened.close();
             throw new StartException("node " + config.nodeId() + " cannot start: " + e.getMessage(), e);
         } catch (StartException | RuntimeException | Error e) {
-            closeAll(opened);
+            opened.close();
             throw e;
         }
-    }
-
-    private static <T extends AutoCloseable> T opened(Deque<AutoCloseable> all, T one) {
-        all.push(one);
-        return one;
     }
 
     /** Checked before anything is opened, so that a node does not join its group and then fail because of a port. */
@@ -331,7 +309,7 @@ public final class Node implements AutoCloseable {
     /** Returns the current health of this node. Never waits for the disk. */
     public Health health() {
         // A standby that waits for a pack is as useful as if it had applied what it has stored.
-        RaftStatus status = tier.awaitsReplication() ? group.status().withAllApplied() : group.status();
+        RaftStatus status = logs.tier().awaitsReplication() ? group.status().withAllApplied() : group.status();
         return health(status, stopping.get(), group.isReadyLeader())
                 .withAlarms(group.health().alarms().active().stream()
                         .map(alarm -> alarm.node() + " " + alarm.kind() + ": "
@@ -359,7 +337,7 @@ public final class Node implements AutoCloseable {
         LOG.info("node={}: stopping", config.nodeId());
         try {
             grpc.serving(false);
-            if (!leader.batcher().drain(DRAIN)) {
+            if (!logs.leader().batcher().drain(DRAIN)) {
                 LOG.warn("node={}: some appends were not answered before the node stopped", config.nodeId());
             }
             group.transferLeadership(TRANSFER);
@@ -374,17 +352,6 @@ public final class Node implements AutoCloseable {
     public synchronized void close() {
         stopping.set(true);
         // A service may close its embedded logs in an interrupted thread, and the files must be closed all the same.
-        CriticalSection.run(() -> closeAll(opened));
-    }
-
-    private static void closeAll(Deque<AutoCloseable> opened) {
-        while (!opened.isEmpty()) {
-            AutoCloseable part = opened.pop();
-            try {
-                part.close();
-            } catch (Exception | Error e) {
-                LOG.warn("cannot close {}", part.getClass().getSimpleName(), e);
-            }
-        }
+        CriticalSection.run(opened::close);
     }
 }

@@ -4,6 +4,7 @@ import io.walnut.node.append.AppendRefusedException.Reason;
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.metrics.TracedAppend;
+import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.Command.AppendItem;
 import java.time.Duration;
@@ -79,24 +80,29 @@ public final class AppendBatcher<R> implements AutoCloseable {
 
     private record Entry<R>(List<PendingAppend<R>> batches, long bytes) {}
 
-    public AppendBatcher(EntryLog<R> log, Bounds bounds, NodeMetrics metrics) {
+    public AppendBatcher(EntryLog<R> log, Bounds bounds, NodeMetrics metrics, Environment environment) {
         this(
                 log,
                 bounds,
                 metrics,
-                System::nanoTime,
-                Executors.newSingleThreadExecutor(
-                        Thread.ofPlatform().daemon().name("append-sender").factory()));
+                environment::nanoTime,
+                Executors.newSingleThreadExecutor(environment.threads("append-sender")),
+                environment.newTimer("append-timer"));
     }
 
-    AppendBatcher(EntryLog<R> log, Bounds bounds, NodeMetrics metrics, LongSupplier nanoClock, ExecutorService sender) {
+    AppendBatcher(
+            EntryLog<R> log,
+            Bounds bounds,
+            NodeMetrics metrics,
+            LongSupplier nanoClock,
+            ExecutorService sender,
+            ScheduledExecutorService timer) {
         this.log = log;
         this.bounds = bounds;
         this.metrics = metrics;
         this.nanoClock = nanoClock;
         this.sender = sender;
-        this.timer = Executors.newSingleThreadScheduledExecutor(
-                Thread.ofPlatform().daemon().name("append-timer").factory());
+        this.timer = timer;
     }
 
     /**
@@ -110,7 +116,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
      *     entries and must not block
      */
     public CompletableFuture<R> append(AppendItem batch, long deadlineNanos, Runnable admitted) {
-        PendingAppend<R> pending = new PendingAppend<>(batch, deadlineNanos, admitted);
+        PendingAppend<R> pending = new PendingAppend<>(batch, deadlineNanos, admitted, nanoClock.getAsLong());
         AppendRefusedException refusal = null;
         boolean due = false;
         lock.lock();

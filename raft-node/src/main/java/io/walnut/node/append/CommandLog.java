@@ -4,7 +4,7 @@ import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.GroupWrites;
 import io.walnut.node.raft.LogView;
-import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.wal.logs.Command;
@@ -19,11 +19,11 @@ import org.jspecify.annotations.Nullable;
 
 /** Writes commands of the named logs to the Raft group, and decodes their results. It is the batcher's log. Thread-safe. */
 public final class CommandLog implements EntryLog<Result.AppendOutcome> {
-    private final RaftGroupNode group;
+    private final RaftMember group;
     private final LogView view;
     private final NodeMetrics metrics;
 
-    public CommandLog(RaftGroupNode group, NodeMetrics metrics) {
+    public CommandLog(RaftMember group, NodeMetrics metrics) {
         this.group = group;
         this.view = group.logs();
         this.metrics = metrics;
@@ -31,7 +31,7 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
 
     @Override
     public CompletableFuture<List<Result.AppendOutcome>> append(List<AppendItem> batches, @Nullable AppendTrace trace) {
-        Optional<ClusterClock.Time> time = group.writes().clock().await();
+        Optional<ClusterClock.Time> time = group.clock().await();
         if (time.isEmpty()) {
             return refuse(CommandRefusedException.Reason.NO_CLUSTER_TIME);
         }
@@ -40,7 +40,7 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
             return refuse(CommandRefusedException.Reason.UNSUPPORTED);
         }
         var timer = metrics.entry.time();
-        return group.writes().stage(command.encodeInParts(), trace).thenApply(applied -> {
+        return group.stage(command.encodeInParts(), trace).thenApply(applied -> {
             Result result = decode(applied);
             if (result instanceof Result.Rejected(Result.Rejection rejection)) {
                 return Collections.nCopies(batches.size(), new Result.NotAppended(rejection));
@@ -52,7 +52,7 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
 
     @Override
     public void sync() {
-        group.writes().sync();
+        group.sync();
     }
 
     /**
@@ -61,7 +61,7 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
      */
     public CompletableFuture<Result> submit(Command command) {
         return isSupported(command)
-                ? group.writes().submit(command.encode()).thenApply(CommandLog::decode)
+                ? group.submit(command.encode()).thenApply(CommandLog::decode)
                 : refuse(CommandRefusedException.Reason.UNSUPPORTED);
     }
 

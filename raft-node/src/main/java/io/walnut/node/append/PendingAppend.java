@@ -9,13 +9,14 @@ import org.jspecify.annotations.Nullable;
 /** A batch that has arrived and has not been answered yet. */
 final class PendingAppend<R> {
     final AppendItem batch;
-    final long arrivedNanos = System.nanoTime();
+    final long arrivedNanos;
     final @Nullable TracedAppend traced = TracedAppend.current();
     final long deadlineNanos;
     final Runnable admitted;
     final CompletableFuture<R> answer = new CompletableFuture<>();
 
-    PendingAppend(AppendItem batch, long deadlineNanos, Runnable admitted) {
+    PendingAppend(AppendItem batch, long deadlineNanos, Runnable admitted, long arrivedNanos) {
+        this.arrivedNanos = arrivedNanos;
         this.batch = batch;
         this.deadlineNanos = deadlineNanos;
         this.admitted = admitted;

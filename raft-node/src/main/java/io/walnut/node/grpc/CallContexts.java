@@ -13,6 +13,7 @@ import io.walnut.node.net.GatedConnection;
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
 import io.walnut.node.service.CallContext;
+import io.walnut.node.task.Environment;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
@@ -57,7 +58,8 @@ public final class CallContexts {
                 new GrpcSource(call, headers.get(CLIENT_ID), socket),
                 deadline == null
                         ? OptionalLong.empty()
-                        : OptionalLong.of(System.nanoTime() + deadline.timeRemaining(TimeUnit.NANOSECONDS)));
+                        : OptionalLong.of(System.nanoTime() + deadline.timeRemaining(TimeUnit.NANOSECONDS)),
+                Environment.system());
     }
 
     /** Starts a call whose handler gets {@code context} from {@link #current()}. */

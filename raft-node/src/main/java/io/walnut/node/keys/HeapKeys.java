@@ -11,6 +11,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 
 /** The newest offset of each key among some offsets of a log, in the heap. A key takes about 100 bytes. Not thread-safe. */
 final class HeapKeys {
@@ -27,7 +28,7 @@ final class HeapKeys {
     }
 
     /** Adds the records below an offset. Stops earlier at the deadline, or when there are {@link #MAX_KEYS} keys. */
-    void extend(RecordScan scan, long end, long deadlineNanos) throws IOException {
+    void extend(RecordScan scan, long end, BooleanSupplier isLate) throws IOException {
         if (toOffset >= end) {
             return;
         }
@@ -36,7 +37,7 @@ final class HeapKeys {
             if (offsets.size() == MAX_KEYS) {
                 return false;
             }
-            if (offset > toOffset && System.nanoTime() - deadlineNanos > 0) {
+            if (offset > toOffset && isLate.getAsBoolean()) {
                 return false;
             }
             ByteBuffer key = record.key();

@@ -3,6 +3,7 @@ package io.walnut.node.keys;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
+import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.KeyChecks;
 import io.walnut.wal.logs.KeyHash;
@@ -19,8 +20,9 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
@@ -39,10 +41,11 @@ public final class KeyIndex implements AutoCloseable {
     /** An empty tail takes as much memory as this many keys. */
     private static final int TAIL_OVERHEAD_KEYS = 3;
 
+    private final Environment environment;
     private final PageReader pages;
     private final KeyIndexer indexer;
     private final Semaphore wake = new Semaphore(0);
-    private final Thread thread;
+    private final ExecutorService thread;
     /** Each guards the tails of some logs. Their number limits how many tails can be outside of the cache. */
     private final List<ReentrantLock> tailLocks =
             Stream.generate(ReentrantLock::new).limit(8).toList();
@@ -56,10 +59,14 @@ public final class KeyIndex implements AutoCloseable {
      *
      * @param readBarrier its future completes when this node has applied all committed entries
      */
-    public KeyIndex(PageReader pages, Path directory, Supplier<CompletableFuture<?>> readBarrier) {
+    public KeyIndex(
+            PageReader pages, Path directory, Supplier<CompletableFuture<?>> readBarrier, Environment environment) {
+        this.environment = environment;
+
         this.pages = pages;
-        this.indexer = new KeyIndexer(pages, directory, readBarrier);
-        this.thread = Thread.ofPlatform().daemon().name("key-index").start(this::index);
+        this.indexer = new KeyIndexer(pages, directory, readBarrier, environment);
+        this.thread = Executors.newSingleThreadExecutor(environment.threads("key-index"));
+        thread.execute(this::index);
     }
 
     public LogIndex.Listener listener() {
@@ -78,7 +85,7 @@ public final class KeyIndex implements AutoCloseable {
         });
         try {
             while (true) {
-                boolean _ = wake.tryAcquire(INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+                boolean _ = environment.await(wake::tryAcquire, INTERVAL.toNanos());
                 wake.drainPermits();
                 step.run();
             }
@@ -105,7 +112,7 @@ public final class KeyIndex implements AutoCloseable {
                 OptionalLong offset = find(before, hash, deadlineNanos);
                 if (offset.isEmpty()) {
                     wake.release();
-                    Thread.sleep(RETRY_PAUSE);
+                    environment.sleep(RETRY_PAUSE);
                     continue;
                 }
                 Optional<RecordPage.Run> record = read(logId, offset.getAsLong(), key);
@@ -118,7 +125,7 @@ public final class KeyIndex implements AutoCloseable {
                     throw e;
                 }
             }
-        } while (System.nanoTime() - deadlineNanos < 0);
+        } while (environment.nanoTime() - deadlineNanos < 0);
         String failure = indexer.failure(logId);
         throw new TimeoutException("it has reached offset " + KeyIndexer.endOffset(indexer.files(logId))
                 + (failure == null ? "" : ", and then failed with " + failure));
@@ -134,7 +141,7 @@ public final class KeyIndex implements AutoCloseable {
             throws IOException, InterruptedException {
         long logId = live.log().id();
         ReentrantLock lock = tailLocks.get(Math.floorMod(logId, tailLocks.size()));
-        if (!lock.tryLock(deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+        if (!environment.await(lock::tryLock, deadlineNanos - environment.nanoTime())) {
             return OptionalLong.empty();
         }
         List<KeyFile> files;
@@ -172,7 +179,7 @@ public final class KeyIndex implements AutoCloseable {
         HeapKeys tail = takeTail(logId, from);
         try {
             if (live.count(tail.toOffset, end) <= HeapKeys.MAX_KEYS) {
-                tail.extend(new RecordScan(pages, logId), end, deadlineNanos);
+                tail.extend(new RecordScan(pages, logId), end, () -> environment.nanoTime() - deadlineNanos > 0);
             }
             return tail.toOffset >= end ? tail : null;
         } finally {
@@ -219,15 +226,16 @@ public final class KeyIndex implements AutoCloseable {
                         .visit(
                                 stable,
                                 end,
-                                (_, record, _) -> !key.equals(record.key()) && System.nanoTime() - deadlineNanos < 0)
+                                (_, record, _) ->
+                                        !key.equals(record.key()) && environment.nanoTime() - deadlineNanos < 0)
                 < end;
     }
 
     @Override
     public void close() {
-        thread.interrupt();
+        thread.shutdownNow();
         try {
-            boolean _ = thread.join(STOP_TIME);
+            boolean _ = environment.await(thread::awaitTermination, STOP_TIME.toNanos());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -2,6 +2,7 @@ package io.walnut.node.keys;
 
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogIndex;
 import java.io.IOException;
@@ -41,6 +42,7 @@ final class KeyIndexer implements LogIndex.Listener {
 
     private static final long BARRIER_SECONDS = 10;
 
+    private final Environment environment;
     private final PageReader pages;
     private final Path directory;
     private final Supplier<CompletableFuture<?>> readBarrier;
@@ -51,7 +53,9 @@ final class KeyIndexer implements LogIndex.Listener {
     private final AtomicBoolean allChanged = new AtomicBoolean(true);
     private boolean loaded;
 
-    KeyIndexer(PageReader pages, Path directory, Supplier<CompletableFuture<?>> readBarrier) {
+    KeyIndexer(PageReader pages, Path directory, Supplier<CompletableFuture<?>> readBarrier, Environment environment) {
+        this.environment = environment;
+
         this.pages = pages;
         this.directory = directory;
         this.readBarrier = readBarrier;
@@ -153,7 +157,8 @@ final class KeyIndexer implements LogIndex.Listener {
         boolean more = false;
         if (needsFile(live, endOffset(list), end)) {
             HeapKeys keys = new HeapKeys(endOffset(list));
-            keys.extend(new RecordScan(pages, logId), end, System.nanoTime() + TURN_NANOS);
+            long beginNanos = environment.nanoTime();
+            keys.extend(new RecordScan(pages, logId), end, () -> environment.nanoTime() - beginNanos > TURN_NANOS);
             list.add(keys.write(directory, live.log()));
             publish(logId, list);
             more = keys.toOffset < end;
@@ -246,7 +251,7 @@ final class KeyIndexer implements LogIndex.Listener {
 
     private boolean catchUp() {
         try {
-            Object _ = readBarrier.get().get(BARRIER_SECONDS, TimeUnit.SECONDS);
+            Object _ = environment.get(readBarrier.get(), TimeUnit.SECONDS.toNanos(BARRIER_SECONDS));
             return true;
         } catch (ExecutionException | TimeoutException e) {
             return false;

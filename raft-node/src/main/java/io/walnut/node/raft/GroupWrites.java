@@ -7,9 +7,9 @@ import io.walnut.node.raft.state.Submission;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.FollowerFields;
+import io.walnut.node.task.Environment;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.time.InstantSource;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -43,7 +43,7 @@ public final class GroupWrites {
         this.maxEntryBytes = maxEntryBytes;
         this.failures = failures;
         this.logs = logs;
-        this.clock = new ClusterClock(new ClockSource(), InstantSource.system(), System::nanoTime);
+        this.clock = new ClusterClock(new ClockSource(), Environment.system());
     }
 
     /**

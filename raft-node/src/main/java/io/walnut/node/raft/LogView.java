@@ -3,6 +3,7 @@ package io.walnut.node.raft;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.PageReader;
+import io.walnut.wal.logs.BatchReader;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.IndexMaintenance;
@@ -16,6 +17,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A view of the named logs as this member has applied them. Works on any member and never goes back in time. A read after
@@ -23,12 +25,18 @@ import java.util.function.Predicate;
  */
 public final class LogView {
     private final LogsState state;
-    private final GroupStorage storage;
+    private final Entries entries;
     private volatile ArchiveReader archive = ArchiveReader.NONE;
 
-    LogView(LogsState state, GroupStorage storage) {
+    /** The applied entries of the member's log. */
+    public interface Entries {
+        /** Returns their source. See {@link LogView#pages(Consumer)} for {@code release}; without it, the source returns copies. */
+        BatchReader.Source batches(@Nullable Consumer<Runnable> release);
+    }
+
+    public LogView(LogsState state, Entries entries) {
         this.state = state;
-        this.storage = storage;
+        this.entries = entries;
     }
 
     /** Returns the log with that name, if there is one. */
@@ -78,17 +86,17 @@ public final class LogView {
 
     /** Returns a verified copy of the command in an entry. */
     public ByteBuffer readCommand(long lsn) throws IOException {
-        return storage.readCommand(lsn, null);
+        return entries.batches(null).readCommand(lsn);
     }
 
     /** Returns a reader of the records of logs. */
     public PageReader pages() {
-        return new PageReader(state::index, storage.batches(null), archive);
+        return new PageReader(state::index, entries.batches(null), archive);
     }
 
     /** Like {@link #pages()}, but pages may be views of mapped segments, valid until the tasks passed to {@code release} have run. */
     public PageReader pages(Consumer<Runnable> release) {
-        return new PageReader(state::index, storage.batches(release), archive);
+        return new PageReader(state::index, entries.batches(release), archive);
     }
 
     /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */

@@ -84,7 +84,7 @@ public final class RaftGroupNode implements AutoCloseable {
         this.division = division;
         this.leadership = leadership;
         this.indexThread = indexThread;
-        this.logs = parts.state instanceof LogsState state ? new LogView(state, storage) : null;
+        this.logs = parts.state instanceof LogsState state ? new LogView(state, storage::batches) : null;
         RequestFailures failures = new RequestFailures(division, () -> watchdog.hasFailed() || closed.get());
         this.writes = new GroupWrites(division, options.maxEntryBytes(), failures, logs);
         this.expiryClock = new ExpiryClock(division, writes.clock());

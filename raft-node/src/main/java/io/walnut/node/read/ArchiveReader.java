@@ -5,6 +5,7 @@ import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.pack.ArchiveBlock;
 import io.walnut.node.pack.ArchivedBatch;
 import io.walnut.node.pack.ExtentTable;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.ArchiveIndex;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.archive.Extent;
@@ -46,15 +47,16 @@ public final class ArchiveReader implements AutoCloseable {
     }
 
     /** Creates a reader for a tool. */
-    public ArchiveReader(ObjectStore store) {
-        this(store, 32 << 20, Duration.ofMinutes(5));
+    public ArchiveReader(ObjectStore store, Environment environment) {
+        this(store, 32 << 20, Duration.ofMinutes(5), environment);
     }
 
     /** The caller still owns the store. The timeout is for each request. */
-    public ArchiveReader(ObjectStore store, long cacheBytes, Duration timeout) {
+    public ArchiveReader(ObjectStore store, long cacheBytes, Duration timeout, Environment environment) {
         long tableBytes = cacheBytes / TABLES_DIVISOR;
         this.caches = new Caches(
-                new RangeCache(store, tableBytes, timeout), new RangeCache(store, cacheBytes - tableBytes, timeout));
+                new RangeCache(store, tableBytes, timeout, environment),
+                new RangeCache(store, cacheBytes - tableBytes, timeout, environment));
     }
 
     /**

@@ -1,6 +1,7 @@
 package io.walnut.node.read;
 
 import io.walnut.node.objects.ObjectStore;
+import io.walnut.node.task.Environment;
 import io.walnut.units.TimeSpan;
 import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
@@ -40,18 +41,13 @@ final class RangeCache implements AutoCloseable {
     /** A failure is remembered for this many timeouts. */
     private static final int FAILURE_TIMEOUTS = 6;
 
+    private final Environment environment;
     private final ObjectStore store;
     private final long capacityBytes;
     private final long timeoutNanos;
 
     /** Not virtual threads, because a hanging file system would block their carriers, and with them the appends. */
-    private final ThreadPoolExecutor requests = new ThreadPoolExecutor(
-            MAX_REQUESTS,
-            MAX_REQUESTS,
-            1,
-            TimeUnit.MINUTES,
-            new LinkedBlockingQueue<>(),
-            Thread.ofPlatform().daemon().name("tier-read-", 1).factory());
+    private final ThreadPoolExecutor requests;
 
     final LongAdder fetchedBytes = new LongAdder();
 
@@ -60,6 +56,7 @@ final class RangeCache implements AutoCloseable {
     private final SequencedMap<Range, Fetch> evictable = new LinkedHashMap<>(); // least recently used first
     private long unreadBytes;
     private long evictableBytes;
+    private CountDownLatch nextRelease = new CountDownLatch(1);
     private @Nullable Fetch lastFailed;
 
     record Range(Pack pack, int position, int length) {
@@ -74,10 +71,10 @@ final class RangeCache implements AutoCloseable {
     }
 
     /** The mutable fields are guarded by the cache. */
-    private static final class Fetch {
+    private final class Fetch {
         final Range range;
         final RangeDecoder decoder;
-        final long startNanos = System.nanoTime();
+        final long startNanos = environment.nanoTime();
         final CountDownLatch done = new CountDownLatch(1);
 
         @Nullable
@@ -96,7 +93,7 @@ final class RangeCache implements AutoCloseable {
         }
 
         long ageNanos() {
-            return System.nanoTime() - startNanos;
+            return environment.nanoTime() - startNanos;
         }
 
         long evictableBytes() {
@@ -104,7 +101,15 @@ final class RangeCache implements AutoCloseable {
         }
     }
 
-    RangeCache(ObjectStore store, long capacityBytes, Duration timeout) {
+    RangeCache(ObjectStore store, long capacityBytes, Duration timeout, Environment environment) {
+        this.environment = environment;
+        this.requests = new ThreadPoolExecutor(
+                MAX_REQUESTS,
+                MAX_REQUESTS,
+                1,
+                TimeUnit.MINUTES,
+                new LinkedBlockingQueue<>(),
+                environment.threads("tier-read-"));
         this.store = store;
         this.capacityBytes = capacityBytes;
         this.timeoutNanos = timeout.toNanos();
@@ -120,13 +125,14 @@ final class RangeCache implements AutoCloseable {
     Object get(Range range, RangeDecoder decoder, @Nullable Duration patience) throws ArchiveUnavailableException {
         try {
             long waitNanos = patience == null ? 2 * timeoutNanos : patience.toNanos();
-            long deadlineNanos = System.nanoTime() + waitNanos;
+            long deadlineNanos = environment.nanoTime() + waitNanos;
             Fetch fetch = demand(range, decoder, patience == null ? 0 : RETRY_PAUSE_NANOS, deadlineNanos);
             Object value = null;
             if (fetch != null) {
-                boolean _ = fetch.done.await(
-                        Math.min(deadlineNanos - System.nanoTime(), isRetry(fetch) ? timeoutNanos / 5 : waitNanos),
-                        TimeUnit.NANOSECONDS);
+                boolean _ = environment.await(
+                        fetch.done::await,
+                        Math.min(
+                                deadlineNanos - environment.nanoTime(), isRetry(fetch) ? timeoutNanos / 5 : waitNanos));
                 value = take(fetch);
                 if (value == null && fetch.isDone()) { // a shared request has failed
                     return get(range, decoder, patience);
@@ -144,28 +150,33 @@ final class RangeCache implements AutoCloseable {
     }
 
     /** Returns null if there was no room before the deadline. */
-    private synchronized @Nullable Fetch demand(Range range, RangeDecoder decoder, long pauseNanos, long deadlineNanos)
+    private @Nullable Fetch demand(Range range, RangeDecoder decoder, long pauseNanos, long deadlineNanos)
             throws InterruptedException {
         while (true) {
-            Fetch known = find(range);
-            if (known != null
-                    && (known.value != null
-                            || !known.isDone()
-                            || (known.failure != null && known.ageNanos() < pauseNanos))) {
-                return known;
+            long leftNanos = deadlineNanos - environment.nanoTime();
+            CountDownLatch room;
+            synchronized (this) {
+                Fetch known = find(range);
+                if (known != null
+                        && (known.value != null
+                                || !known.isDone()
+                                || (known.failure != null && known.ageNanos() < pauseNanos))) {
+                    return known;
+                }
+                // Read-ahead must not keep out a range that is larger than the other half.
+                if (hasRoom(range.heapBytes(), capacityBytes) || unreadBytes <= prefetchBytes()) {
+                    return start(range, decoder);
+                }
+
+                if (known != null && known.failure != null) {
+                    return known;
+                }
+                if (leftNanos <= 0) {
+                    return null;
+                }
+                room = nextRelease;
             }
-            // Read-ahead must not keep out a range that is larger than the other half.
-            if (hasRoom(range.heapBytes(), capacityBytes) || unreadBytes <= prefetchBytes()) {
-                return start(range, decoder);
-            }
-            long leftNanos = deadlineNanos - System.nanoTime();
-            if (known != null && known.failure != null) {
-                return known;
-            }
-            if (leftNanos <= 0) {
-                return null;
-            }
-            TimeUnit.NANOSECONDS.timedWait(this, Math.min(leftNanos, RETRY_PAUSE_NANOS));
+            boolean _ = environment.await(room::await, Math.min(leftNanos, RETRY_PAUSE_NANOS));
         }
     }
 
@@ -238,7 +249,8 @@ final class RangeCache implements AutoCloseable {
             unreadBytes -= fetch.range.heapBytes();
             evictable.put(fetch.range, fetch);
             evictableBytes += fetch.evictableBytes();
-            notifyAll();
+            nextRelease.countDown();
+            nextRelease = new CountDownLatch(1);
         }
     }
 
@@ -277,19 +289,23 @@ final class RangeCache implements AutoCloseable {
                 return outcome.completeExceptionally(e);
             }
         });
-        Future<?> _ = outcome.orTimeout(timeoutNanos, TimeUnit.NANOSECONDS).whenComplete((bytes, failure) -> {
-            for (Fetch fetch : fetches) {
-                if (failure == null) {
-                    decode(fetch, bytes, fetch.range.position - first.position);
-                } else {
-                    // A shared request may fail for its size or for another range, so each is tried again alone.
-                    finish(fetch, null, fetches.size() == 1 ? failure : null);
-                }
-            }
-            if (failure instanceof TimeoutException && !requests.remove(request)) {
-                Thread.startVirtualThread(() -> request.cancel(true)); // an interrupt closes a channel, which may block
-            }
-        });
+        Future<?> _ = environment
+                .orTimeout(outcome, Duration.ofNanos(timeoutNanos))
+                .whenComplete((bytes, failure) -> {
+                    for (Fetch fetch : fetches) {
+                        if (failure == null) {
+                            decode(fetch, bytes, fetch.range.position - first.position);
+                        } else {
+                            // A shared request may fail for its size or for another range, so each is tried again
+                            // alone.
+                            finish(fetch, null, fetches.size() == 1 ? failure : null);
+                        }
+                    }
+                    if (failure instanceof TimeoutException && !requests.remove(request)) {
+                        environment.startVirtual(
+                                () -> request.cancel(true)); // an interrupt closes a channel, which may block
+                    }
+                });
         try {
             requests.execute(request);
         } catch (RejectedExecutionException e) {

@@ -17,6 +17,7 @@ import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.cluster.ClusterOperations;
 import io.walnut.node.service.cluster.ForwardedCalls;
+import io.walnut.node.task.Environment;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -123,7 +124,7 @@ public final class RestApi implements RestPort.Handler {
                         "a token in the URL must be a JWT that expires within " + MAX_URL_TOKEN_LIFETIME.toMinutes()
                                 + " minutes; send other tokens in the Authorization header");
             }
-            return new CallContext(name, caller, exchange, OptionalLong.empty());
+            return new CallContext(name, caller, exchange, OptionalLong.empty(), Environment.system());
         } catch (AccessRefusedException e) {
             throw ServiceException.accessRefused(e, exchange.refused(name, e));
         }

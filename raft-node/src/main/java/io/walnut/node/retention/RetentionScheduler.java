@@ -1,6 +1,7 @@
 package io.walnut.node.retention;
 
 import io.walnut.node.read.PageReader;
+import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.StateVersion;
@@ -18,9 +19,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -48,21 +47,22 @@ public final class RetentionScheduler implements AutoCloseable {
 
     private static final Duration LONGEST_REST = Duration.ofMinutes(10);
 
+    private final Environment environment;
     private final PageReader pages;
     private final BooleanSupplier leads;
     private final Function<Command, CompletableFuture<?>> submit;
     private final InstantSource clock;
     private final int logsPerCommand;
     private final KeyCompaction.Bounds bounds;
-    private final ScheduledExecutorService retention = thread("retention");
-    private final ScheduledExecutorService compaction = thread("compaction");
+    private final ScheduledExecutorService retention;
+    private final ScheduledExecutorService compaction;
 
     /** Compactions that were asked for and have not begun: at most one for each log. */
     private final Map<Long, CompletableFuture<?>> waiting = new ConcurrentHashMap<>();
 
     // Used by the thread of compactions.
     private final Map<Long, DeleteHolds> unstoredHolds = new HashMap<>();
-    private long restUntilNanos = System.nanoTime();
+    private long restUntilNanos;
     private long waitedNanos;
 
     /**
@@ -80,14 +80,20 @@ public final class RetentionScheduler implements AutoCloseable {
             InstantSource clock,
             int entryBytes,
             ProducerExpiry producers,
-            Path directory) {
+            Path directory,
+            long heapBytes,
+            Environment environment) {
+        this.environment = environment;
+        this.retention = environment.newTimer("retention");
+        this.compaction = environment.newTimer("compaction");
+        this.restUntilNanos = environment.nanoTime();
         this.pages = pages;
         this.leads = leads;
         this.submit = submit;
         this.clock = clock;
         this.logsPerCommand = Math.min(4096, entryBytes / Command.Retain.DUE_BYTES);
         this.bounds = new KeyCompaction.Bounds(
-                Runtime.getRuntime().maxMemory() / 16, entryBytes / (2 * Long.BYTES) - 2 * DeleteHolds.MAX, directory);
+                heapBytes / 16, entryBytes / (2 * Long.BYTES) - 2 * DeleteHolds.MAX, directory);
         repeat(retention, this::expire);
         repeat(retention, () -> producers.round(pages.index(), this::tick, this::apply));
         repeat(compaction, this::compactWhatIsDue);
@@ -95,11 +101,6 @@ public final class RetentionScheduler implements AutoCloseable {
                         "abort the transactions that have timed out",
                         () -> asLeader(() -> expireTransactions(producers)))
                 .schedule(retention, TRANSACTIONS_EVERY, TRANSACTIONS_EVERY);
-    }
-
-    private static ScheduledExecutorService thread(String name) {
-        return Executors.newSingleThreadScheduledExecutor(
-                Thread.ofPlatform().daemon().name(name).factory());
     }
 
     private void repeat(ScheduledExecutorService thread, Runnable round) {
@@ -159,7 +160,7 @@ public final class RetentionScheduler implements AutoCloseable {
     }
 
     private void compactWhatIsDue() {
-        long begin = System.nanoTime();
+        long begin = environment.nanoTime();
         if (begin - restUntilNanos >= 0) {
             waitedNanos = 0;
             long nowMs = clock.millis();
@@ -169,7 +170,7 @@ public final class RetentionScheduler implements AutoCloseable {
             for (long logId : pages.index().dueToBeCompacted(nowMs)) {
                 asLeader(() -> compactNow(logId, true));
             }
-            long end = System.nanoTime();
+            long end = environment.nanoTime();
             restUntilNanos = end + Math.min(LONGEST_REST.toNanos(), REST * (end - begin - waitedNanos));
         }
     }
@@ -196,18 +197,16 @@ public final class RetentionScheduler implements AutoCloseable {
     }
 
     private void applyCompaction(Command command) {
-        long begin = System.nanoTime();
+        long begin = environment.nanoTime();
         try {
             apply(command);
         } finally {
-            waitedNanos += System.nanoTime() - begin;
+            waitedNanos += environment.nanoTime() - begin;
         }
     }
 
     private void apply(Command command) {
-        Object _ = submit.apply(command)
-                .orTimeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-                .join();
+        Object _ = environment.orTimeout(submit.apply(command), TIMEOUT).join();
     }
 
     @Override

@@ -7,6 +7,7 @@ import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.metrics.TracedAppend;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.KeyChecks;
@@ -47,6 +48,7 @@ public final class AppendOperations {
 
     private static final long UPGRADE_RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
 
+    private final Environment environment;
     private final LogReplica replica;
     private final LogLeader leader;
     private final LogLookup lookup;
@@ -56,7 +58,7 @@ public final class AppendOperations {
     private final NodeConfig.Limits limits;
     private final long timeoutNanos;
     private final NodeMetrics metrics;
-    private volatile long nextUpgradeNanos = System.nanoTime();
+    private volatile long nextUpgradeNanos;
 
     AppendOperations(
             LogReplica replica,
@@ -66,6 +68,8 @@ public final class AppendOperations {
             Quotas quotas,
             NodeConfig config,
             NodeMetrics metrics) {
+        this.environment = replica.environment();
+        this.nextUpgradeNanos = environment.nanoTime();
         this.replica = replica;
         this.leader = leader;
         this.lookup = lookup;
@@ -116,7 +120,7 @@ public final class AppendOperations {
      * @param cancelled tells whether the client has gone. Batches that still wait for their turn are then dropped
      */
     public AppendSequence openSequence(CallContext call, Runnable admitted, BooleanSupplier cancelled) {
-        return new AppendSequence(this, call, admitted, cancelled);
+        return new AppendSequence(this, call, admitted, cancelled, environment);
     }
 
     /** Returns the quota use of a batch that can be appended without blocking or long work, and null for any other batch. */
@@ -418,8 +422,8 @@ public final class AppendOperations {
     private boolean canStoreKafkaBatches(boolean worthAnUpgrade) {
         if (worthAnUpgrade
                 && replica.stateVersion() < StateVersion.KAFKA_BATCHES
-                && System.nanoTime() - nextUpgradeNanos >= 0) {
-            nextUpgradeNanos = System.nanoTime() + UPGRADE_RETRY_NANOS;
+                && environment.nanoTime() - nextUpgradeNanos >= 0) {
+            nextUpgradeNanos = environment.nanoTime() + UPGRADE_RETRY_NANOS;
             try {
                 leader.requireStateVersion(StateVersion.KAFKA_BATCHES);
             } catch (ServiceException e) {
@@ -455,7 +459,7 @@ public final class AppendOperations {
 
     private long deadlineNanos(CallContext call) {
         long left = call.remainingNanos();
-        return System.nanoTime() + Math.min(timeoutNanos, left - Math.min(ANSWER_MARGIN_NANOS, left / 4));
+        return environment.nanoTime() + Math.min(timeoutNanos, left - Math.min(ANSWER_MARGIN_NANOS, left / 4));
     }
 
     private static final class Once implements Runnable {

@@ -1,7 +1,7 @@
 package io.walnut.node.service;
 
+import io.walnut.node.task.Environment;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
@@ -11,8 +11,8 @@ import java.util.function.Function;
  * may use a sequence.
  */
 public final class AppendSequence {
-    private static final Executor VIRTUAL_THREADS = Thread::startVirtualThread;
 
+    private final Environment environment;
     private final AppendOperations appends;
     private final CallContext call;
     private final Runnable admitted;
@@ -23,7 +23,14 @@ public final class AppendSequence {
 
     private boolean lastWasDeferred;
 
-    AppendSequence(AppendOperations appends, CallContext call, Runnable admitted, BooleanSupplier cancelled) {
+    AppendSequence(
+            AppendOperations appends,
+            CallContext call,
+            Runnable admitted,
+            BooleanSupplier cancelled,
+            Environment environment) {
+        this.environment = environment;
+
         this.appends = appends;
         this.call = call;
         this.admitted = admitted;
@@ -56,7 +63,7 @@ public final class AppendSequence {
                         ? CompletableFuture.<AppendReceipt>failedFuture(
                                 ServiceException.unavailable("the stream has ended"))
                         : appends.appendAuthorized(call, batch, null, admitted),
-                VIRTUAL_THREADS);
+                environment::startVirtual);
         deferred = passedOn;
         return passedOn.thenCompose(Function.identity());
     }

@@ -1,6 +1,7 @@
 package io.walnut.node.service;
 
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.task.Environment;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -11,9 +12,12 @@ import java.util.concurrent.TimeoutException;
 final class BoundedWait {
     private static final long COMPACTION_NANOS = TimeUnit.HOURS.toNanos(1);
 
+    private final Environment environment;
     private final long timeoutNanos;
 
-    BoundedWait(Duration timeout) {
+    BoundedWait(Duration timeout, Environment environment) {
+        this.environment = environment;
+
         this.timeoutNanos = timeout.toNanos();
     }
 
@@ -44,14 +48,13 @@ final class BoundedWait {
 
     /** Returns when to stop waiting for the index of keys. Leaves half of the caller's time for what follows. */
     long lookupDeadlineNanos(CallContext call) {
-        return System.nanoTime() + Math.min(timeoutNanos, call.remainingNanos() / 2);
+        return environment.nanoTime() + Math.min(timeoutNanos, call.remainingNanos() / 2);
     }
 
-    private static <T> T await(
-            CallContext call, CompletableFuture<T> future, long limitNanos, Code late, String message)
+    private <T> T await(CallContext call, CompletableFuture<T> future, long limitNanos, Code late, String message)
             throws ServiceException {
         try {
-            return future.get(Math.min(limitNanos, call.remainingNanos() / 10 * 9), TimeUnit.NANOSECONDS);
+            return environment.get(future, Math.min(limitNanos, call.remainingNanos() / 10 * 9));
         } catch (ExecutionException e) {
             throw ServiceException.from(e);
         } catch (TimeoutException e) {

@@ -5,6 +5,7 @@ import io.walnut.node.security.AuditLog;
 import io.walnut.node.security.Caller;
 import io.walnut.node.security.Principal;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.task.Environment;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.OptionalLong;
@@ -23,6 +24,7 @@ public final class CallContext {
 
     private static final Pattern CLIENT_ID = Pattern.compile("[A-Za-z0-9._-]{1,64}");
 
+    private final Environment environment;
     private final String name;
     private final Caller caller;
     private final Source source;
@@ -56,12 +58,18 @@ public final class CallContext {
      * @param name the protocol's name for the call, which appears in refusals and in the audit log
      * @param deadlineNanos when the caller stops waiting, as a value of {@link System#nanoTime}
      */
-    public CallContext(String name, Caller caller, Source source, OptionalLong deadlineNanos) {
-        this(name, caller, source, deadlineNanos, () -> "");
+    public CallContext(String name, Caller caller, Source source, OptionalLong deadlineNanos, Environment environment) {
+        this(name, caller, source, deadlineNanos, () -> "", environment);
     }
 
     private CallContext(
-            String name, Caller caller, Source source, OptionalLong deadlineNanos, Supplier<String> request) {
+            String name,
+            Caller caller,
+            Source source,
+            OptionalLong deadlineNanos,
+            Supplier<String> request,
+            Environment environment) {
+        this.environment = environment;
         this.name = name;
         this.caller = caller;
         this.source = source;
@@ -71,7 +79,7 @@ public final class CallContext {
 
     /** Returns a copy that has a description of the request for the audit log. The text must not contain records. */
     public CallContext withRequest(Supplier<String> description) {
-        return new CallContext(name, caller, source, deadlineNanos, description);
+        return new CallContext(name, caller, source, deadlineNanos, description, environment);
     }
 
     /** Returns a copy whose deadline is at most this far away, for a protocol whose requests have none. */
@@ -80,8 +88,9 @@ public final class CallContext {
                 name,
                 caller,
                 source,
-                OptionalLong.of(System.nanoTime() + Math.min(timeout.toNanos(), remainingNanos())),
-                request);
+                OptionalLong.of(environment.nanoTime() + Math.min(timeout.toNanos(), remainingNanos())),
+                request,
+                environment);
     }
 
     public Caller caller() {
@@ -90,7 +99,7 @@ public final class CallContext {
 
     /** Returns the time until the deadline, or {@link Long#MAX_VALUE} if there is none. */
     long remainingNanos() {
-        return deadlineNanos.isPresent() ? deadlineNanos.getAsLong() - System.nanoTime() : Long.MAX_VALUE;
+        return deadlineNanos.isPresent() ? deadlineNanos.getAsLong() - environment.nanoTime() : Long.MAX_VALUE;
     }
 
     /** Returns the name under which quotas count this caller. An authenticated client cannot choose another one. */

@@ -14,7 +14,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 
@@ -102,7 +101,7 @@ public final class CoordinatorLog {
     /** Only batches in flight need a common sequence. The log accepts a new one even if it has forgotten the producer. */
     private void beginEpoch() {
         if (producerEpoch == Integer.MAX_VALUE) {
-            producerId = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+            producerId = replica.environment().random().nextLong(1, Long.MAX_VALUE);
             producerEpoch = 0;
         }
         producerEpoch++;
@@ -141,7 +140,9 @@ public final class CoordinatorLog {
 
     private CompletableFuture<AppendReceipt> submit(AppendItem item) throws ServiceException {
         CompletableFuture<AppendReceipt> receipt = leader.append(
-                item, System.nanoTime() + config.append().timeout().toNanos(), () -> {});
+                item,
+                replica.environment().nanoTime() + config.append().timeout().toNanos(),
+                () -> {});
         if (receipt.isCompletedExceptionally()) {
             ServiceException failure = ServiceException.from(receipt.exceptionNow());
             if (NO_SPACE.contains(failure.code()) && !failure.mayHaveBeenApplied()) {

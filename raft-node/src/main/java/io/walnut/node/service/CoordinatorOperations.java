@@ -34,7 +34,7 @@ public final class CoordinatorOperations {
         return replica.find(name)
                 .map(this::fence)
                 .orElseGet(() -> leader.create(name, Map.of(Setting.COMPACT_BY_KEY, 1L), true)
-                        .thenComposeAsync(created -> fence(created.log()), Thread::startVirtualThread));
+                        .thenComposeAsync(created -> fence(created.log()), replica.environment()::startVirtual));
     }
 
     private CompletableFuture<CoordinatorLog> fence(LogInfo log) {

@@ -2,6 +2,7 @@ package io.walnut.node.service;
 
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.IdempotencyLog;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.FirstAppend;
 import io.walnut.wal.logs.KeyChecks;
 import io.walnut.wal.logs.KeyHash;
@@ -29,15 +30,18 @@ final class KeyLookups {
     private static final long CONDITION_MEMORY_NANOS = TimeUnit.MINUTES.toNanos(10);
     private static final int SLOTS = 1024;
 
+    private final Environment environment;
     private final LogReplica replica;
     private final LogLeader leader;
     private final BoundedWait wait;
     private final int batchBytes;
     /** Until when the batches of a log get fingerprints, by its id. Logs that share a slot get them needlessly. */
-    private final AtomicLongArray fingerprintUntilNanos = new AtomicLongArray(
-            LongStream.generate(System::nanoTime).limit(SLOTS).toArray());
+    private final AtomicLongArray fingerprintUntilNanos;
 
     KeyLookups(LogReplica replica, LogLeader leader, BoundedWait wait, int batchBytes) {
+        this.environment = replica.environment();
+        this.fingerprintUntilNanos = new AtomicLongArray(
+                LongStream.generate(environment::nanoTime).limit(SLOTS).toArray());
         this.replica = replica;
         this.leader = leader;
         this.wait = wait;
@@ -75,7 +79,7 @@ final class KeyLookups {
             ArgumentChecks.checkOffset(expectedOffset);
         }
         leader.requireStateVersion(StateVersion.KEY_CHECKS);
-        fingerprintUntilNanos.set(slot(log), System.nanoTime() + CONDITION_MEMORY_NANOS);
+        fingerprintUntilNanos.set(slot(log), environment.nanoTime() + CONDITION_MEMORY_NANOS);
         // In this order, every write of the key is seen by the state or by one of the two lookups.
         long writeCount = replica.keyWriteCount();
         long deadlineNanos = wait.lookupDeadlineNanos(call);
@@ -93,7 +97,7 @@ final class KeyLookups {
 
     /** A batch without fingerprints makes all concurrent conditions on its log repeat their lookups. */
     private @Nullable ByteBuffer fingerprints(LogInfo log, ByteBuffer records, int count) {
-        if (System.nanoTime() - fingerprintUntilNanos.get(slot(log)) >= 0
+        if (environment.nanoTime() - fingerprintUntilNanos.get(slot(log)) >= 0
                 || count > MAX_FINGERPRINTS
                 || records.remaining() + count * Integer.BYTES > batchBytes) {
             return null;

@@ -54,7 +54,7 @@ public final class LogCatalog {
     /** Like {@link #barrier}, but returns false if it fails or takes longer than {@code timeout}. */
     public boolean tryBarrier(CallContext call, Duration timeout) {
         try {
-            new BoundedWait(timeout).forBarrier(call, replica.readBarrier());
+            new BoundedWait(timeout, replica.environment()).forBarrier(call, replica.readBarrier());
             return true;
         } catch (ServiceException e) {
             return false;

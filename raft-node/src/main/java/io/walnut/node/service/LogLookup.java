@@ -3,6 +3,7 @@ package io.walnut.node.service;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * the consistency is {@link Consistency#LOCAL}. If the barrier fails, it reports that it cannot know. Thread-safe; the methods block.
  */
 final class LogLookup {
+    private final Environment environment;
     private final LogReplica replica;
     private final LogLeader leader;
     private final BoundedWait wait;
@@ -28,13 +30,15 @@ final class LogLookup {
 
     /** Uses both clocks, because the wall clock can be set back, and the monotonic one stops while the machine is suspended. */
     private record Moment(long millis, long nanos) {
-        long ageMs() {
+        long ageMs(Environment environment) {
             return Math.max(
-                    System.currentTimeMillis() - millis, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - nanos));
+                    environment.millis() - millis, TimeUnit.NANOSECONDS.toMillis(environment.nanoTime() - nanos));
         }
     }
 
     LogLookup(LogReplica replica, LogLeader leader, BoundedWait wait) {
+        this.environment = replica.environment();
+
         this.replica = replica;
         this.leader = leader;
         this.wait = wait;
@@ -48,7 +52,7 @@ final class LogLookup {
     }
 
     private void confirm(CallContext call) throws ServiceException {
-        Moment begin = new Moment(System.currentTimeMillis(), System.nanoTime());
+        Moment begin = new Moment(environment.millis(), environment.nanoTime());
         wait.forBarrier(call, replica.readBarrier());
         confirmed = begin;
     }
@@ -66,7 +70,7 @@ final class LogLookup {
                         + " is ahead of this cluster, which is at " + replica.appliedIndex()
                         + "; expected a token from one of its acknowledgements");
             }
-        } else if (limitMs > 0 && (last == null || last.ageMs() >= limitMs)) {
+        } else if (limitMs > 0 && (last == null || last.ageMs(environment) >= limitMs)) {
             catchUp(call, "may be more than " + limitMs + " ms behind");
         }
     }

@@ -3,6 +3,7 @@ package io.walnut.node.service;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyIndex;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Backlogs;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
@@ -28,6 +29,9 @@ import java.util.function.Consumer;
  * Thread-safe.
  */
 public interface LogReplica {
+    /** Returns the clocks and threads with which this replica, and whatever waits for it, must run. */
+    Environment environment();
+
     /** Returns the log, or empty if this node knows no log with that name. */
     Optional<LogInfo> find(String name);
 

@@ -2,7 +2,7 @@ package io.walnut.node.service;
 
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
-import java.time.InstantSource;
+import io.walnut.node.task.Environment;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
@@ -14,6 +14,7 @@ import java.util.function.Supplier;
  * the result or the {@link ServiceException}.
  */
 public final class NodeService implements AutoCloseable {
+    private final Environment environment;
     private final AppendOperations appends;
     private final ReadOperations reads;
     private final LogOperations logs;
@@ -40,11 +41,12 @@ public final class NodeService implements AutoCloseable {
             Supplier<NodeStatus> status,
             NodeConfig config,
             NodeMetrics metrics) {
-        BoundedWait wait = new BoundedWait(config.append().timeout());
+        BoundedWait wait = new BoundedWait(config.append().timeout(), replica.environment());
         LogLookup lookup = new LogLookup(replica, leader, wait);
-        Quotas quotas = new Quotas(config.quota(), config.catchUpBytes(), metrics);
+        Quotas quotas = new Quotas(config.quota(), config.catchUpBytes(), metrics, replica.environment());
         CallRunner calls = new CallRunner(quotas);
         PartitionGuard guard = new PartitionGuard(replica);
+        this.environment = replica.environment();
         this.status = status;
         this.tails = new TailWaiters(replica);
         this.appends = new AppendOperations(replica, leader, lookup, wait, quotas, config, metrics);
@@ -55,10 +57,15 @@ public final class NodeService implements AutoCloseable {
         this.coordinators = new CoordinatorOperations(replica, leader, config);
         this.imports = new ImportOperations(replica, leader, lookup, wait, quotas, config.limits(), metrics);
         this.cursors = new CursorOperations(replica, leader, lookup, wait, calls);
-        this.lag = new LagOperations(replica, calls, InstantSource.system(), config.cursorsInMetrics());
+        this.lag = new LagOperations(replica, calls, environment, config.cursorsInMetrics());
         this.producers = new ProducerOperations(replica, leader, lookup, wait, calls);
         this.transactions = new TransactionOperations(
                 replica, leader, lookup, wait, calls, config.limits().entryBytes());
+    }
+
+    /** Returns the clocks and threads that a protocol must use for its calls. */
+    public Environment environment() {
+        return environment;
     }
 
     public AppendOperations appends() {

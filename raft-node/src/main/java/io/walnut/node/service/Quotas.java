@@ -4,8 +4,10 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.rate.RateLimiter;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -20,24 +22,30 @@ import java.util.concurrent.TimeUnit;
 final class Quotas {
     private static final long LONGEST_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
+    private final Environment environment;
     private final NodeConfig.ClientQuota limits;
     private final long catchUpBytesPerSecond;
     private final NodeMetrics metrics;
 
     // Guarded by this. A user is the name of a client or the id of a log.
-    private final RateLimiter requests = new RateLimiter(System::nanoTime);
-    private final RateLimiter bytes = new RateLimiter(System::nanoTime);
-    private final RateLimiter readBytes = new RateLimiter(System::nanoTime);
+    private final RateLimiter requests;
+    private final RateLimiter bytes;
+    private final RateLimiter readBytes;
 
     // Guarded by this. All readers share one account.
-    private final RateLimiter catchUpBytes = new RateLimiter(System::nanoTime);
+    private final RateLimiter catchUpBytes;
 
     /** A batch for a log. */
     record Use(LogInfo log, LogPolicy policy, long bytes) {}
 
     private record Charge(RateLimiter quota, Object user, String name, long perSecond, long amount, String unit) {}
 
-    Quotas(NodeConfig.ClientQuota limits, long catchUpBytesPerSecond, NodeMetrics metrics) {
+    Quotas(NodeConfig.ClientQuota limits, long catchUpBytesPerSecond, NodeMetrics metrics, Environment environment) {
+        this.environment = environment;
+        this.requests = new RateLimiter(environment::nanoTime);
+        this.bytes = new RateLimiter(environment::nanoTime);
+        this.readBytes = new RateLimiter(environment::nanoTime);
+        this.catchUpBytes = new RateLimiter(environment::nanoTime);
         this.catchUpBytesPerSecond = catchUpBytesPerSecond;
         this.limits = limits;
         this.metrics = metrics;
@@ -163,7 +171,7 @@ final class Quotas {
         if (nanos > 0) {
             metrics.quotaDelayed.inc();
             try {
-                TimeUnit.NANOSECONDS.sleep(nanos);
+                environment.sleep(Duration.ofNanos(nanos));
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw ServiceException.of(Code.UNAVAILABLE, "this node is stopping");

@@ -157,14 +157,14 @@ public final class ReadOperations {
     public Optional<TimedOffset> findByRecordTime(CallContext call, LogInfo log, long timeMs, long toOffset)
             throws ServiceException {
         call.authorize(ServiceOperation.DESCRIBE, log.name());
-        return new RecordTimeScan(replica, call, log, toOffset).first(timeMs);
+        return new RecordTimeScan(replica, call, log, toOffset, replica.environment()).first(timeMs);
     }
 
     /** Returns the first record with the highest time below {@code toOffset}. */
     public Optional<TimedOffset> findHighestRecordTime(CallContext call, LogInfo log, long toOffset)
             throws ServiceException {
         call.authorize(ServiceOperation.DESCRIBE, log.name());
-        return new RecordTimeScan(replica, call, log, toOffset).highest();
+        return new RecordTimeScan(replica, call, log, toOffset, replica.environment()).highest();
     }
 
     private RecordPage fetch(CallContext call, LogInfo log, PageReader.Query query, Consumer<Runnable> release)
@@ -211,6 +211,7 @@ public final class ReadOperations {
     }
 
     private ReadSession session(CallContext call, ReadSpec spec, ReadSink sink) {
-        return new ReadSession(replica, new MeteredReader(replica, quotas, metrics, call), call, spec, sink);
+        return new ReadSession(
+                replica, new MeteredReader(replica, quotas, metrics, call), call, spec, sink, replica.environment());
     }
 }

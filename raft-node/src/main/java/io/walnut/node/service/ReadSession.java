@@ -2,6 +2,7 @@ package io.walnut.node.service;
 
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.time.Duration;
@@ -24,6 +25,7 @@ final class ReadSession implements AutoCloseable {
     /** Clients leave a node that is silent, some of them after 200 ms. */
     private static final Duration ARCHIVE_PATIENCE = Duration.ofMillis(75);
 
+    private final Environment environment;
     private final LogReplica replica;
     private final MeteredReader reader;
     private final CallContext call;
@@ -36,7 +38,15 @@ final class ReadSession implements AutoCloseable {
     private long heartbeatNanos; // 0: the client does not want heartbeats
     private long sentNanos;
 
-    ReadSession(LogReplica replica, MeteredReader reader, CallContext call, ReadSpec spec, ReadSink sink) {
+    ReadSession(
+            LogReplica replica,
+            MeteredReader reader,
+            CallContext call,
+            ReadSpec spec,
+            ReadSink sink,
+            Environment environment) {
+        this.environment = environment;
+
         this.replica = replica;
         this.reader = reader;
         this.call = call;
@@ -165,7 +175,7 @@ final class ReadSession implements AutoCloseable {
     }
 
     private boolean isHeartbeatDue() {
-        return heartbeatNanos > 0 && System.nanoTime() - sentNanos >= heartbeatNanos;
+        return heartbeatNanos > 0 && environment.nanoTime() - sentNanos >= heartbeatNanos;
     }
 
     private boolean hasMore(LogInfo log, long offset) {
@@ -199,7 +209,7 @@ final class ReadSession implements AutoCloseable {
         call.authorize(ServiceOperation.READ, spec.log()); // for each page, so that a revocation reaches open tails
         sink.send(log, page, atEnd);
         close();
-        sentNanos = System.nanoTime();
+        sentNanos = environment.nanoTime();
         reader.delivered(page);
         // Virtual threads are not preempted, and a fast reader would keep appends from its carrier.
         Thread.yield();

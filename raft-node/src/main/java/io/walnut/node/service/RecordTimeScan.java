@@ -3,6 +3,7 @@ package io.walnut.node.service;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.service.ReadOperations.TimedOffset;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.MalformedRecordException;
@@ -21,6 +22,7 @@ final class RecordTimeScan {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(25);
 
+    private final Environment environment;
     private final LogReplica replica;
     private final LogInfo log;
     private final long toOffset;
@@ -29,11 +31,13 @@ final class RecordTimeScan {
 
     private @Nullable TimedOffset best;
 
-    RecordTimeScan(LogReplica replica, CallContext call, LogInfo log, long toOffset) {
+    RecordTimeScan(LogReplica replica, CallContext call, LogInfo log, long toOffset, Environment environment) {
+        this.environment = environment;
+
         this.replica = replica;
         this.log = log;
         this.toOffset = toOffset;
-        this.deadlineNanos = System.nanoTime() + Math.min(TIMEOUT.toNanos(), call.remainingNanos());
+        this.deadlineNanos = environment.nanoTime() + Math.min(TIMEOUT.toNanos(), call.remainingNanos());
     }
 
     /** Returns the first record whose time is at least {@code timeMs}. */
@@ -58,7 +62,7 @@ final class RecordTimeScan {
     private void scan(long leastMs, long enoughMs) throws ServiceException {
         long next = log.startOffset();
         while (next < toOffset && (best == null || best.timeMs() < enoughMs)) {
-            if (System.nanoTime() - deadlineNanos > 0) {
+            if (environment.nanoTime() - deadlineNanos > 0) {
                 throw ServiceException.unavailable(
                         "the search by record time in log '" + log.name() + "' reached only offset " + next + " of "
                                 + toOffset + " before its deadline; search by append time instead, with 'walnut find'");

@@ -1,5 +1,6 @@
 package io.walnut.node.service;
 
+import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.LogIndex;
 import java.time.Duration;
@@ -25,6 +26,7 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
     /** Heartbeats are sent in steps of this length, so that those of one connection share a write. */
     static final Duration TICK = Duration.ofMillis(100);
 
+    private final Environment environment;
     private final LogReplica replica;
     private final Thread waker;
     private final Map<Long, LogTails> byLog = new ConcurrentHashMap<>();
@@ -41,12 +43,12 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
             Comparator.comparingLong((Waiter waiter) -> waiter.checkNanos).thenComparingLong(waiter -> waiter.number));
 
     private final AtomicLong registrations = new AtomicLong();
-    private final long startNanos = System.nanoTime();
+    private final long startNanos;
     private final AtomicBoolean replaced = new AtomicBoolean();
     private volatile boolean closed;
 
     /** Owned by the waker. */
-    private long nextTickNanos = System.nanoTime();
+    private long nextTickNanos;
 
     private record LogTails(Set<Waiter> waiters, AtomicBoolean queued) {}
 
@@ -58,7 +60,7 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
         private final long beatNanos;
         private final long number = registrations.incrementAndGet();
         private volatile boolean woken;
-        private volatile long sentNanos = System.nanoTime();
+        private volatile long sentNanos = environment.nanoTime();
 
         /** Relative to {@link #startNanos}, so that it can be compared. Guarded by {@link #beating}. */
         private long checkNanos;
@@ -90,7 +92,7 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
         @Override
         public boolean awaitChange(Duration timeout) throws ServiceException {
             if (!woken && !closed) {
-                LockSupport.parkNanos(TailWaiters.this, timeout.toNanos());
+                environment.park(timeout.toNanos());
             }
             if (closed) {
                 throw ServiceException.unavailable("this node is stopping");
@@ -123,8 +125,11 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
     }
 
     TailWaiters(LogReplica replica) {
+        this.environment = replica.environment();
+        this.startNanos = environment.nanoTime();
+        this.nextTickNanos = environment.nanoTime();
         this.replica = replica;
-        this.waker = Thread.ofPlatform().daemon().name("tail-waker").unstarted(this::run);
+        this.waker = environment.threads("tail-waker").newThread(this::run);
         waker.start();
         replica.addListener(this);
     }
@@ -178,7 +183,7 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
         while (!closed) {
             // These are checked here, because the task may have consumed an unpark.
             if (changed.isEmpty() && !replaced.get()) {
-                LockSupport.parkNanos(this, all.isEmpty() ? Long.MAX_VALUE : nextTickNanos - System.nanoTime());
+                environment.park(all.isEmpty() ? Long.MAX_VALUE : nextTickNanos - environment.nanoTime());
             }
             wake.run();
         }
@@ -193,7 +198,7 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
             tails.queued.set(false); // first, so that a change from now on queues the log again
             tails.waiters.forEach(Waiter::wake);
         }
-        long now = System.nanoTime();
+        long now = environment.nanoTime();
         if (now - nextTickNanos >= 0) {
             nextTickNanos = now + TICK.toNanos();
             tick(now);

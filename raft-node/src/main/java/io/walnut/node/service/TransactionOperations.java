@@ -7,7 +7,6 @@ import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.TransactionalIdShares;
 import java.nio.charset.StandardCharsets;
-import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -30,7 +29,6 @@ public final class TransactionOperations {
     private final BoundedWait wait;
     private final CallRunner calls;
     private final int logsPerCommand;
-    private final SecureRandom random = new SecureRandom();
 
     TransactionOperations(
             LogReplica replica,
@@ -98,7 +96,9 @@ public final class TransactionOperations {
                     leader.nowMs(),
                     id,
                     (int) timeoutMs,
-                    TransactionalIdShares.producerId(call.principalOrAddress(), random.nextLong()),
+                    TransactionalIdShares.producerId(
+                            call.principalOrAddress(),
+                            replica.environment().random().nextLong()),
                     expected);
             return ((Result.Initialized) apply(call, init)).producer();
         });

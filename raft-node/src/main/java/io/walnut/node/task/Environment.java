@@ -31,6 +31,9 @@ public interface Environment extends InstantSource {
     /** See {@link System#nanoTime}. */
     long nanoTime();
 
+    /** Returns the processor time that the calling platform thread has used. */
+    long threadCpuNanos();
+
     /** Returns a generator that is good enough for ids, and that any thread may use. */
     RandomGenerator random();
 

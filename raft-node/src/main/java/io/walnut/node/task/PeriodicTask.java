@@ -2,6 +2,7 @@ package io.walnut.node.task;
 
 import com.google.common.util.concurrent.RateLimiter;
 import java.time.Duration;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -39,9 +40,14 @@ public final class PeriodicTask implements Runnable {
      */
     public void scheduleInOwnThread(ScheduledThreadPoolExecutor executor, Duration delay, Supplier<Duration> pause) {
         executor.setCorePoolSize(executor.getCorePoolSize() + 1);
+        repeat(Environment.system(), executor, delay, pause);
+    }
+
+    /** Like {@link #scheduleInOwnThread}, for an executor that starts a thread for each task. */
+    public void repeat(Environment environment, ExecutorService executor, Duration delay, Supplier<Duration> pause) {
         executor.execute(() -> {
             try {
-                for (Thread.sleep(delay); !executor.isShutdown(); Thread.sleep(pause.get())) {
+                for (environment.sleep(delay); !executor.isShutdown(); environment.sleep(pause.get())) {
                     run();
                 }
             } catch (InterruptedException e) {

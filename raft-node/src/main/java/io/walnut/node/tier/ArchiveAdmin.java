@@ -1,6 +1,6 @@
 package io.walnut.node.tier;
 
-import com.google.common.util.concurrent.Uninterruptibles;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.ArchiveIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.archive.Extent;
@@ -8,6 +8,7 @@ import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -32,16 +33,15 @@ public final class ArchiveAdmin implements AutoCloseable {
     private static final int MAX_REQUESTS = 16;
     private static final Duration TURN_TIMEOUT = Duration.ofMinutes(30);
 
+    private final Environment environment;
     private final GroupTierMember member;
     private final TierProblems problems;
     private final PackScrubber scrubber;
     private final TierLeader leader;
-    private final ExecutorService requests = Executors.newSingleThreadExecutor(
-            Thread.ofPlatform().daemon().name("tier-admin").factory());
+    private final ExecutorService requests;
 
     /** Separate, because a scrub can take days. */
-    private final ExecutorService scrubs = Executors.newSingleThreadExecutor(
-            Thread.ofPlatform().daemon().name("tier-scrub").factory());
+    private final ExecutorService scrubs;
 
     private final AtomicInteger pending = new AtomicInteger();
     private final AtomicBoolean scrubbing = new AtomicBoolean();
@@ -66,6 +66,9 @@ public final class ArchiveAdmin implements AutoCloseable {
     }
 
     ArchiveAdmin(GroupTierMember member, TierProblems problems, PackScrubber scrubber, TierLeader leader) {
+        this.environment = member.environment();
+        this.requests = Executors.newSingleThreadExecutor(environment.threads("tier-admin"));
+        this.scrubs = Executors.newSingleThreadExecutor(environment.threads("tier-scrub"));
         this.member = member;
         this.problems = problems;
         this.scrubber = scrubber;
@@ -83,7 +86,7 @@ public final class ArchiveAdmin implements AutoCloseable {
 
     /** Returns this cluster's own folder, followed by those of other clusters in which it still needs packs. */
     public List<Folder> folders() {
-        String own = member.group().membership().history();
+        String own = member.group().history();
         Map<String, LongSummaryStatistics> sizes = new LinkedHashMap<>();
         sizes.put(own, new LongSummaryStatistics());
         index().neededPacks()
@@ -191,7 +194,7 @@ public final class ArchiveAdmin implements AutoCloseable {
     }
 
     private void ifLeading(LeaderWork work) throws IOException {
-        if (!Uninterruptibles.tryLockUninterruptibly(leader.turn, TURN_TIMEOUT)) {
+        if (!takeTurn()) {
             throw new IOException("the leader's work on the archive hangs; see 'walnut alarm ls'");
         }
         try {
@@ -201,6 +204,15 @@ public final class ArchiveAdmin implements AutoCloseable {
             }
         } finally {
             leader.turn.unlock();
+        }
+    }
+
+    private boolean takeTurn() throws InterruptedIOException {
+        try {
+            return environment.await(leader.turn::tryLock, TURN_TIMEOUT.toNanos());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("this node is stopping");
         }
     }
 

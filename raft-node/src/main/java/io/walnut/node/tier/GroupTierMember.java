@@ -1,10 +1,11 @@
 package io.walnut.node.tier;
 
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.service.group.GroupLeader;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.Result;
@@ -14,10 +15,9 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 
 /** Connects tiered storage to this node's member of the Raft group. */
-record GroupTierMember(RaftGroupNode group, GroupLeader leader, NodeConfig config) implements TierMember {
+record GroupTierMember(RaftMember group, GroupLeader leader, NodeConfig config) implements TierMember {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     /** Appends are refused when less than one segment is free. */
@@ -28,12 +28,16 @@ record GroupTierMember(RaftGroupNode group, GroupLeader leader, NodeConfig confi
         if (!group.isReadyLeader() || index().version() < StateVersion.ARCHIVE) {
             return Optional.empty();
         }
-        String history = group.membership().history();
-        return group.writes()
-                .clock()
+        String history = group.history();
+        return group.clock()
                 .now()
                 .filter(_ -> !history.isEmpty())
-                .map(now -> new Round(history, group.status().term(), now.earliestMs()));
+                .map(now -> new Round(history, group.term(), now.earliestMs()));
+    }
+
+    @Override
+    public Environment environment() {
+        return group.environment();
     }
 
     @Override
@@ -48,9 +52,7 @@ record GroupTierMember(RaftGroupNode group, GroupLeader leader, NodeConfig confi
 
     @Override
     public void commit(Command command) {
-        Result _ = leader.submit(command)
-                .orTimeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-                .join();
+        Result _ = environment().orTimeout(leader.submit(command), TIMEOUT).join();
     }
 
     @Override
@@ -71,7 +73,7 @@ record GroupTierMember(RaftGroupNode group, GroupLeader leader, NodeConfig confi
 
     @Override
     public boolean isShortOfSpace() {
-        return group.health().freeDiskBytes() < LOW_SEGMENTS * config.segmentBytes()
+        return group.freeDiskBytes() < LOW_SEGMENTS * config.segmentBytes()
                 || group.followers().values().stream().anyMatch(FollowerFields::storageFull);
     }
 }

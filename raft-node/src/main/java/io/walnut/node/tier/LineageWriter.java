@@ -5,11 +5,11 @@ import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.PackId;
 import java.io.IOException;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionException;
+import java.util.random.RandomGenerator;
 
 /** Gives out pack ids, keeps this cluster's {@link Lineage} in the store up to date, and reports the marks of copies. For one thread. */
 final class LineageWriter {
@@ -25,7 +25,7 @@ final class LineageWriter {
     private final PackStore store;
     private final TierProblems problems;
     private final TierConfig config;
-    private final SecureRandom random = new SecureRandom();
+    private final RandomGenerator random;
     private PackId lastId = PackId.NONE;
     private PackId linkedTo = PackId.NONE;
     private PackId marked = PackId.NONE;
@@ -33,6 +33,7 @@ final class LineageWriter {
 
     LineageWriter(TierMember member, PackStore store, TierProblems problems, TierConfig config) {
         this.member = member;
+        this.random = member.environment().random();
         this.store = store;
         this.problems = problems;
         this.config = config;

@@ -60,7 +60,7 @@ final class PackScrubber {
     /** Stops at the first pack that is still damaged, which bounds the downloads while damage persists. */
     private void recheck() {
         List<Pack> damaged = new ArrayList<>(problems.findings().keySet());
-        Collections.shuffle(damaged);
+        Collections.shuffle(damaged, store.environment.random());
         for (Pack pack : damaged) {
             if (!verify(pack)) {
                 return;
@@ -72,7 +72,7 @@ final class PackScrubber {
         if (pass.isEmpty() && nowMs >= nextPassMs) {
             nextPassMs = nowMs + config.scrubInterval().toMillis();
             pass.addAll(index.get().neededPacks());
-            Collections.shuffle(pass);
+            Collections.shuffle(pass, store.environment.random());
         }
         if (!pass.isEmpty()) {
             Pack pack = pass.removeLast();

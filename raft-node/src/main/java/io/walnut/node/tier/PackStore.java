@@ -5,6 +5,7 @@ import io.walnut.node.pack.ArchiveBlock;
 import io.walnut.node.pack.DamagedPackException;
 import io.walnut.node.pack.ExtentTable;
 import io.walnut.node.read.ArchiveUnavailableException;
+import io.walnut.node.task.Environment;
 import io.walnut.units.TimeSpan;
 import io.walnut.wal.logs.ArchiveIndex;
 import io.walnut.wal.logs.archive.Extent;
@@ -42,13 +43,15 @@ final class PackStore implements AutoCloseable {
 
     final LongAdder uploadedBytes = new LongAdder();
 
+    final Environment environment;
     private final ObjectStore store;
     private final TierProblems problems;
     private final Map<Thread, Long> waitingSinceNanos = new ConcurrentHashMap<>();
-    private final ExecutorService reads = Executors.newFixedThreadPool(
-            PARALLEL_READS, Thread.ofPlatform().daemon().name("tier-copy-", 1).factory());
+    private final ExecutorService reads;
 
-    PackStore(ObjectStore store, TierProblems problems) {
+    PackStore(ObjectStore store, TierProblems problems, Environment environment) {
+        this.environment = environment;
+        this.reads = Executors.newFixedThreadPool(PARALLEL_READS, environment.threads("tier-copy-"));
         this.store = store;
         this.problems = problems;
     }
@@ -204,7 +207,7 @@ final class PackStore implements AutoCloseable {
     void list(String prefix, Consumer<String> fileNames) throws IOException {
         try (Closeable _ = request()) {
             store.list(prefix.substring(0, prefix.length() - 1), name -> {
-                waitingSinceNanos.replace(Thread.currentThread(), System.nanoTime());
+                waitingSinceNanos.replace(Thread.currentThread(), environment.nanoTime());
                 fileNames.accept(name);
             });
         }
@@ -234,14 +237,14 @@ final class PackStore implements AutoCloseable {
     }
 
     private Closeable request() {
-        waitingSinceNanos.put(Thread.currentThread(), System.nanoTime());
+        waitingSinceNanos.put(Thread.currentThread(), environment.nanoTime());
         return () -> waitingSinceNanos.remove(Thread.currentThread());
     }
 
     /** Describes the problem if a request has been waiting for longer than this. */
     Optional<IOException> hanging(Duration limit) {
         return waitingSinceNanos.values().stream()
-                .filter(since -> System.nanoTime() - since > limit.toNanos())
+                .filter(since -> environment.nanoTime() - since > limit.toNanos())
                 .findAny()
                 .map(_ -> new IOException(store + " has not answered for " + TimeSpan.print(limit)));
     }

@@ -3,6 +3,7 @@ package io.walnut.node.tier;
 import io.walnut.node.config.TierConfig;
 import io.walnut.node.objects.MissingObjectException;
 import io.walnut.node.raft.vote.ConfirmedPack;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
@@ -11,7 +12,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -79,9 +79,10 @@ final class StandbyGate {
     }
 
     /** Returns at the next pack, or after one interval. */
-    void pause() {
+    void pause(Environment environment) {
         try {
-            boolean _ = arrivals.tryAcquire(config.interval().toNanos(), TimeUnit.NANOSECONDS);
+            boolean _ =
+                    environment.await(arrivals::tryAcquire, config.interval().toNanos());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

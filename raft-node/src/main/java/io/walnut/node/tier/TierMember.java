@@ -1,5 +1,6 @@
 package io.walnut.node.tier;
 
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogIndex;
 import java.io.IOException;
@@ -9,6 +10,8 @@ import java.util.List;
 
 /** What tiered storage needs from its member of the Raft group. */
 interface TierMember {
+    Environment environment();
+
     /** Returns the applied state. After a snapshot has been installed, this is another object. */
     LogIndex index();
 

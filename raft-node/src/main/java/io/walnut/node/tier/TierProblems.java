@@ -1,5 +1,6 @@
 package io.walnut.node.tier;
 
+import com.google.common.collect.ImmutableMap;
 import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
@@ -100,7 +101,7 @@ final class TierProblems {
     }
 
     Map<Pack, Finding> findings() {
-        return Map.copyOf(findings);
+        return ImmutableMap.copyOf(findings);
     }
 
     List<Pack> damagedPacks() {

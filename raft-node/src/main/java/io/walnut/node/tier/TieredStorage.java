@@ -4,20 +4,20 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.Metric;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.objects.ObjectStore;
-import io.walnut.node.objects.ObjectStores;
-import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftMember;
 import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.service.group.GroupLeader;
+import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.ArchiveIndex;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import java.io.IOException;
-import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -38,14 +38,14 @@ public final class TieredStorage implements AutoCloseable {
 
     private static final int LONGEST_REST_INTERVALS = 30;
 
+    private final Environment environment;
     private final NodeConfig config;
-    private final Optional<ObjectStore> objects;
+
     private final Optional<PackStore> store;
     private final ArchiveReader reader;
     private final TierProblems problems = new TierProblems();
     private final DamagedPacksFile damagedPacks;
-    private final ScheduledThreadPoolExecutor threads = new ScheduledThreadPoolExecutor(
-            0, Thread.ofPlatform().daemon().name("tier-", 1).factory());
+    private final ExecutorService threads;
 
     private volatile Optional<StandbyGate> gate = Optional.empty();
     private volatile Optional<ArchiveAdmin> admin = Optional.empty();
@@ -57,15 +57,15 @@ public final class TieredStorage implements AutoCloseable {
     private Duration pause = Duration.ZERO;
 
     /** Opens the store, if one is configured, but sends no request. */
-    public TieredStorage(NodeConfig config) throws IOException {
+    public TieredStorage(NodeConfig config, Optional<ObjectStore> objects, Environment environment) {
+        this.environment = environment;
+        this.threads = Executors.newThreadPerTaskExecutor(environment.threads("tier-"));
         this.config = config;
         this.damagedPacks = new DamagedPacksFile(config.dataDir(), problems);
-        this.objects = config.tierStore().isPresent()
-                ? Optional.of(ObjectStores.open(config.tierStore().get()))
-                : Optional.empty();
-        this.store = objects.map(opened -> new PackStore(opened, problems));
+
+        this.store = objects.map(opened -> new PackStore(opened, problems, environment));
         this.reader = objects.map(opened -> new ArchiveReader(
-                        opened, config.tier().cacheBytes(), config.tier().readTimeout()))
+                        opened, config.tier().cacheBytes(), config.tier().readTimeout(), environment))
                 .orElse(ArchiveReader.NONE);
     }
 
@@ -79,41 +79,40 @@ public final class TieredStorage implements AutoCloseable {
     }
 
     /** Starts the threads. Returns what stops them, which must happen before the group is closed. */
-    public AutoCloseable start(RaftGroupNode group, GroupLeader leader, NodeMetrics metrics, Path groupDirectory) {
+    public AutoCloseable start(RaftMember group, GroupLeader leader, NodeMetrics metrics, Path groupDirectory) {
         var member = new GroupTierMember(group, leader, config);
         Supplier<ArchiveIndex> index = () -> member.index().archive();
         Duration interval = config.tier().interval();
         Optional<TierLeader> work = store.map(packs -> new TierLeader(
                 member, packs, reader, problems, config.tier(), config.limits().entryBytes()));
         work.ifPresent(tasks -> new PeriodicTask("archive records", () -> lead(member, tasks))
-                .scheduleInOwnThread(threads, interval, () -> pause));
+                .repeat(environment, threads, interval, () -> pause));
         store.ifPresent(packs -> {
             var scrubber = new PackScrubber(index, packs, problems, config.tier());
             admin = work.map(tasks -> new ArchiveAdmin(member, problems, scrubber, tasks));
             damagedPacks.load();
             if (member.usesDirectory()) {
                 new PeriodicTask("announce this member", () -> announce(group, packs))
-                        .scheduleInOwnThread(threads, Duration.ZERO, () -> interval);
+                        .repeat(environment, threads, Duration.ZERO, () -> interval);
             }
-            long startNanos = System.nanoTime();
+            long startNanos = environment.nanoTime();
             new PeriodicTask(
                             "scrub the archive",
                             () -> scrub(
                                     scrubber,
-                                    TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos),
+                                    TimeUnit.NANOSECONDS.toMillis(environment.nanoTime() - startNanos),
                                     group.isReadyLeader()))
-                    .scheduleInOwnThread(threads, interval, () -> interval);
+                    .repeat(environment, threads, interval, () -> interval);
         });
         startGate(member, groupDirectory);
         new PeriodicTask("watch the archive", () -> watch(member))
-                .scheduleInOwnThread(threads, interval, () -> interval);
+                .repeat(environment, threads, interval, () -> interval);
 
         metrics.gauge(Metric.WALNUT_TIER_PACKS, () -> index.get().packCount());
         metrics.gauge(Metric.WALNUT_TIER_SIZE_BYTES, () -> index.get().packBytes());
         metrics.gauge(
                 Metric.WALNUT_TIER_INHERITED_PACKS,
-                () -> PackRewriter.inherited(index.get(), group.membership().historyInLog())
-                        .count());
+                () -> PackRewriter.inherited(index.get(), group.historyInLog()).count());
         metrics.gauge(
                 Metric.WALNUT_TIER_BACKLOG_BYTES,
                 () -> work.filter(_ -> group.isReadyLeader())
@@ -126,26 +125,27 @@ public final class TieredStorage implements AutoCloseable {
         return () -> {
             admin.ifPresent(ArchiveAdmin::close);
             threads.shutdownNow();
-            boolean _ = threads.awaitTermination(
-                    1, TimeUnit.SECONDS); // a hanging store must not keep the node from stopping
+            boolean _ = environment.await(
+                    threads::awaitTermination,
+                    TimeUnit.SECONDS.toNanos(1)); // a hanging store must not keep the node from stopping
         };
     }
 
     private void startGate(GroupTierMember member, Path groupDirectory) {
         // Only release 0.3.0 writes a first pack without a sweep before it, and that pack may be of any age.
-        long sweptMs = member.index().archive().barred().equals(PackId.NONE) ? 0 : System.currentTimeMillis();
+        long sweptMs = member.index().archive().barred().equals(PackId.NONE) ? 0 : environment.millis();
         var started = new StandbyGate(groupDirectory, store, config.tier(), member::isStandby, sweptMs);
         gate = Optional.of(started);
         member.group().logs().applyPacksOnlyIf(started::mayApply);
         new PeriodicTask("confirm packs", () -> {
-                    started.pause();
+                    started.pause(environment);
                     attempt(
                             StandbyGate.ACTION,
                             () -> started.step(
-                                    System.currentTimeMillis(),
+                                    environment.millis(),
                                     member.index().archive().barred()));
                 })
-                .scheduleInOwnThread(threads, Duration.ZERO, () -> Duration.ZERO);
+                .repeat(environment, threads, Duration.ZERO, () -> Duration.ZERO);
     }
 
     /** Returns whether this is a standby that applies no entries because a pack is still on its way to its store. */
@@ -165,21 +165,21 @@ public final class TieredStorage implements AutoCloseable {
     private void runRound(GroupTierMember member, TierLeader work) {
         Duration interval = config.tier().interval();
         pause = interval;
-        long startNanos = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
+        long startNanos = environment.threadCpuNanos();
         Optional<TierMember.Round> round = member.round();
         if (round.isEmpty()) {
             work.resign();
         } else if (work.run(round.get())) {
             pause = Duration.ZERO;
         } else {
-            long workedNanos = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime() - startNanos;
+            long workedNanos = environment.threadCpuNanos() - startNanos;
             pause = Duration.ofNanos(
                     Math.clamp(REST * workedNanos, interval.toNanos(), LONGEST_REST_INTERVALS * interval.toNanos()));
         }
     }
 
-    private void announce(RaftGroupNode group, PackStore packs) {
-        String history = group.membership().history();
+    private void announce(RaftMember group, PackStore packs) {
+        String history = group.history();
         if (!history.isEmpty() && group.members().size() > 1) {
             attempt("write to the directory", () -> packs.announce(history, config.nodeId()));
         }
@@ -217,9 +217,8 @@ public final class TieredStorage implements AutoCloseable {
                 store.isPresent()
                         ? store.get().hanging(config.tier().readTimeout().multipliedBy(HANG_TIMEOUTS))
                         : missingLocation(member, index));
-        logInherited(index, member.group().membership().history());
+        logInherited(index, member.group().history());
         member.group()
-                .health()
                 .reportArchive(
                         problems.isUnavailable(),
                         problems.hasDamage(),
@@ -261,6 +260,5 @@ public final class TieredStorage implements AutoCloseable {
         threads.shutdownNow();
         reader.close();
         store.ifPresent(PackStore::close);
-        objects.ifPresent(ObjectStore::close);
     }
 }

@@ -7,6 +7,7 @@ import com.google.common.util.concurrent.MoreExecutors;
 import io.walnut.node.append.AppendRefusedException.Reason;
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import java.nio.ByteBuffer;
@@ -74,7 +75,13 @@ class AppendBatcherTest {
     }
 
     private AppendBatcher<Long> batcher(AppendBatcher.Bounds bounds) {
-        return new AppendBatcher<>(log, bounds, new NodeMetrics(), now::get, MoreExecutors.newDirectExecutorService());
+        return new AppendBatcher<>(
+                log,
+                bounds,
+                new NodeMetrics(),
+                now::get,
+                MoreExecutors.newDirectExecutorService(),
+                Environment.system().newTimer("append-timer"));
     }
 
     private static AppendItem batch(long sequence, int bytes) {
@@ -268,7 +275,8 @@ class AppendBatcherTest {
                             : CompletableFuture.supplyAsync(() -> results);
                 },
                 new AppendBatcher.Bounds(4, 64 * 1024, 1 << 20),
-                new NodeMetrics());
+                new NodeMetrics(),
+                Environment.system());
         CountDownLatch answered = new CountDownLatch(threads * each);
         List<Thread> running = new ArrayList<>();
         for (int t = 0; t < threads; t++) {

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.FirstAppend;
 import io.walnut.wal.logs.KeyChecks;
@@ -111,13 +112,15 @@ class KeyIndexTest {
     }
 
     private KeyIndex open() {
-        KeyIndex index = new KeyIndex(pages, directory, () -> CompletableFuture.completedFuture(null));
+        KeyIndex index =
+                new KeyIndex(pages, directory, () -> CompletableFuture.completedFuture(null), Environment.system());
         logs.addListener(index.listener());
         return index;
     }
 
     private void writeFiles() throws IOException {
-        var indexer = new KeyIndexer(pages, directory, () -> CompletableFuture.completedFuture(null));
+        var indexer =
+                new KeyIndexer(pages, directory, () -> CompletableFuture.completedFuture(null), Environment.system());
         while (indexer.step()) {
             assertThat(indexer.failure(1)).isNull();
         }

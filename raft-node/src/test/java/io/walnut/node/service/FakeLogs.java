@@ -7,6 +7,7 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.StoredBatch;
 import io.walnut.wal.logs.Backlogs;
@@ -61,7 +62,7 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
     private long lastId;
 
     public FakeLogs(AppendBatcher.Bounds bounds) {
-        batcher = new AppendBatcher<>((batches, _) -> entry(batches), bounds, new NodeMetrics());
+        batcher = new AppendBatcher<>((batches, _) -> entry(batches), bounds, new NodeMetrics(), Environment.system());
     }
 
     /** Returns a service layer over these logs. */
@@ -192,6 +193,11 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
 
     public synchronized int lookups(String name) {
         return lookups.getOrDefault(name, 0);
+    }
+
+    @Override
+    public Environment environment() {
+        return Environment.system();
     }
 
     @Override

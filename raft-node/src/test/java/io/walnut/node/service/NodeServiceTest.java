@@ -15,6 +15,7 @@ import io.walnut.node.security.Caller;
 import io.walnut.node.security.Principal;
 import io.walnut.node.security.SecureCluster;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
@@ -120,7 +121,7 @@ class NodeServiceTest {
 
     private CallContext callBy(String client, OptionalLong deadlineNanos) throws AccessRefusedException {
         Caller caller = access.identify(new Principal(Principal.Role.CLIENT, client), null);
-        return new CallContext("TestCall", caller, new TestSource(null), deadlineNanos);
+        return new CallContext("TestCall", caller, new TestSource(null), deadlineNanos, Environment.system());
     }
 
     private static NewBatch batch(String log, EncodedBatch batch) {

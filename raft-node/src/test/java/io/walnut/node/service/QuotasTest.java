@@ -6,6 +6,7 @@ import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.security.Caller;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import java.util.Collections;
@@ -21,9 +22,13 @@ class QuotasTest {
         try (FakeLogs logs = new FakeLogs(new AppendBatcher.Bounds(2, 1 << 20, 100_000))) {
             log = logs.create("log", Map.of(), false).join().log();
         }
-        Quotas quotas = new Quotas(new NodeConfig.ClientQuota(0, 10), 0, new NodeMetrics());
+        Quotas quotas = new Quotas(new NodeConfig.ClientQuota(0, 10), 0, new NodeMetrics(), Environment.system());
         CallContext call = new CallContext(
-                "test", Caller.inProcess("n1"), new NodeServiceTest.TestSource("a"), OptionalLong.empty());
+                "test",
+                Caller.inProcess("n1"),
+                new NodeServiceTest.TestSource("a"),
+                OptionalLong.empty(),
+                Environment.system());
 
         quotas.admit(call, Collections.nCopies(4096, new Quotas.Use(log, LogPolicy.NONE, 1)));
 

@@ -6,10 +6,12 @@ import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
+import io.walnut.node.raft.RatisMember;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.security.Caller;
 import io.walnut.node.service.group.GroupLeader;
 import io.walnut.node.service.group.GroupReplica;
+import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.Record;
 import io.walnut.protocol.v1.RecordBatch;
@@ -28,8 +30,12 @@ import org.jspecify.annotations.Nullable;
 
 /** The service layer over a real member of a group, without ports for clients and without the leader's periodic tasks. */
 final class ServedMember implements AutoCloseable {
-    static final CallContext CALL =
-            new CallContext("test", Caller.inProcess("n1"), new NodeServiceTest.TestSource(null), OptionalLong.empty());
+    static final CallContext CALL = new CallContext(
+            "test",
+            Caller.inProcess("n1"),
+            new NodeServiceTest.TestSource(null),
+            OptionalLong.empty(),
+            Environment.system());
 
     final RaftGroupNode group;
     final GroupReplica replica;
@@ -53,8 +59,16 @@ final class ServedMember implements AutoCloseable {
         group = RaftGroupNode.start(options, failure -> {
             throw new AssertionError(failure);
         });
-        replica = new GroupReplica(group, options.nodeId(), config.dataDir().resolve("keys"));
-        leader = new GroupLeader(group, replica, config, metrics);
+        replica = new GroupReplica(
+                new RatisMember(group, Environment.system()),
+                options.nodeId(),
+                config.dataDir().resolve("keys"));
+        leader = new GroupLeader(
+                new RatisMember(group, Environment.system()),
+                replica,
+                config,
+                Runtime.getRuntime().maxMemory(),
+                metrics);
         service = new NodeService(
                 replica,
                 leader,

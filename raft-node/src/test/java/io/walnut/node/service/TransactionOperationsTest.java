@@ -12,6 +12,7 @@ import io.walnut.node.read.RecordHash;
 import io.walnut.node.retention.ProducerExpiry;
 import io.walnut.node.retention.RetentionScheduler;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.Wal;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
@@ -221,7 +222,9 @@ class TransactionOperationsTest {
                 later,
                 4096,
                 new ProducerExpiry(Duration.ofDays(1), () -> 1L << 30),
-                directory)) {
+                directory,
+                1 << 30,
+                Environment.system())) {
             LoopbackCluster.await(
                     "the transaction has ended",
                     () -> member.replica.openTransactions(1).isEmpty());

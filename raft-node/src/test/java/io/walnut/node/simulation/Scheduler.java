@@ -1,18 +1,21 @@
 package io.walnut.node.simulation;
 
 import com.google.common.base.Throwables;
+import com.google.common.collect.Iterables;
 import com.google.common.math.LongMath;
 import java.lang.reflect.InaccessibleObjectException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.NavigableSet;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
@@ -32,8 +35,10 @@ public final class Scheduler implements AutoCloseable {
     private static final Duration CLOSE_TIME = Duration.ofMinutes(2);
 
     private final Thread driver = Thread.currentThread();
-    private final Thread.Builder.OfVirtual builder = builderOn(this::makeReady);
-    private final List<Runnable> ready = new ArrayList<>();
+
+    /** By the number of the thread, because the order in which threads are woken may depend on identity hash codes. */
+    private final NavigableMap<Long, Runnable> ready = new TreeMap<>();
+
     private final NavigableSet<Timer> timers = new TreeSet<>(
             Comparator.comparingLong((Timer timer) -> timer.dueNanos).thenComparingLong(timer -> timer.number));
     private final Set<Thread> threads = new LinkedHashSet<>();
@@ -77,10 +82,10 @@ public final class Scheduler implements AutoCloseable {
         }
     }
 
-    private void makeReady(Runnable turn) {
+    private void makeReady(long threadId, Runnable turn) {
         Thread caller = Thread.currentThread();
         if (caller.equals(driver) || threads.contains(caller)) {
-            ready.add(turn);
+            ready.put(threadId, turn);
         } else {
             fail(new Violation("determinism", "a simulated thread was woken by " + caller));
         }
@@ -111,7 +116,8 @@ public final class Scheduler implements AutoCloseable {
 
     /** Returns an unstarted thread. Anything that it throws fails the run. */
     Thread newThread(String name, Runnable task) {
-        Thread thread = builder.name(name).unstarted(() -> {
+        long[] id = new long[1];
+        Thread thread = builderOn(turn -> makeReady(id[0], turn)).name(name).unstarted(() -> {
             try {
                 task.run();
             } catch (RuntimeException | Error e) {
@@ -120,6 +126,7 @@ public final class Scheduler implements AutoCloseable {
                 threads.remove(Thread.currentThread());
             }
         });
+        id[0] = thread.threadId();
         threads.add(thread);
         return thread;
     }
@@ -150,9 +157,9 @@ public final class Scheduler implements AutoCloseable {
             } else if (ready.isEmpty()) {
                 return;
             } else {
-                Collections.swap(ready, generator.nextInt(ready.size()), ready.size() - 1);
                 turns++;
-                ready.removeLast().run();
+                ready.remove(Iterables.get(ready.keySet(), generator.nextInt(ready.size())))
+                        .run();
             }
         }
         Throwable cause = failure.getAndSet(null);
@@ -186,11 +193,8 @@ public final class Scheduler implements AutoCloseable {
 
     /** Runs a blocked thread at once, so that this interrupt cannot hide one from another thread. */
     void interruptAndRun(Thread thread) {
-        int before = ready.size();
         thread.interrupt();
-        if (ready.size() > before) {
-            ready.removeLast().run();
-        }
+        Optional.ofNullable(ready.remove(thread.threadId())).ifPresent(Runnable::run);
     }
 
     void reseed(long seed) {

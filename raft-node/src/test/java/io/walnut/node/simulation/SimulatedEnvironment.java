@@ -48,6 +48,11 @@ public final class SimulatedEnvironment implements Environment {
     }
 
     @Override
+    public long threadCpuNanos() {
+        return 0;
+    }
+
+    @Override
     public RandomGenerator random() {
         return scheduler.random();
     }

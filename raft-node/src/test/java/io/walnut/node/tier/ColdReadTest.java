@@ -11,6 +11,7 @@ import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordHash;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Command;
 import java.io.IOException;
 import java.time.Duration;
@@ -110,7 +111,7 @@ class ColdReadTest {
 
                 store.transfer = bytes ->
                         Arrays.equals(bytes, response) ? fault.apply(bytes) : withFaultyPart(bytes, response, fault);
-                try (var reader = new ArchiveReader(store, cacheBytes, LONG)) {
+                try (var reader = new ArchiveReader(store, cacheBytes, LONG, Environment.system())) {
                     assertThatThrownBy(() -> TierSimulation.readAll(sim.pages(reader), log))
                             .hasCauseInstanceOf(ArchiveUnavailableException.class);
                     assertThat(reader.recheck(sim.index.archive(), LONG)).isPresent();

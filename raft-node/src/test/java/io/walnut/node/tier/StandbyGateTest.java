@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.raft.vote.ConfirmedPack;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
@@ -21,7 +22,7 @@ class StandbyGateTest {
         var store = new SteppedStore(new HashMap<>());
         var first = new Command.Archive(new Pack(new PackId(1, 1), "h", 1, 0), List.of());
         var second = new Command.Archive(new Pack(new PackId(1, 2), "h", 1, 0), List.of());
-        try (var packs = new PackStore(store, new TierProblems())) {
+        try (var packs = new PackStore(store, new TierProblems(), Environment.system())) {
             var gate = new StandbyGate(group, Optional.of(packs), TierSimulation.SMALL, () -> true, 0);
             assertThat(gate.mayApply(first)).isFalse();
             gate.step(0, PackId.NONE);

@@ -9,6 +9,7 @@ import io.walnut.node.pack.PackWriter;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogIndex;
@@ -160,7 +161,7 @@ final class TierSimulation implements AutoCloseable {
     }
 
     ArchiveReader reader(SteppedStore store, long cacheBytes, Duration timeout) {
-        var reader = new ArchiveReader(store, cacheBytes, timeout);
+        var reader = new ArchiveReader(store, cacheBytes, timeout, Environment.system());
         closers.add(reader::close);
         return reader;
     }
@@ -193,7 +194,7 @@ final class TierSimulation implements AutoCloseable {
     }
 
     void assertReadable() throws IOException {
-        try (var reader = new ArchiveReader(new SteppedStore(objects))) {
+        try (var reader = new ArchiveReader(new SteppedStore(objects), Environment.system())) {
             for (long logId : model.ids()) {
                 assertThat(readAll(pages(reader), logId)).isEqualTo(readAll(modelPages(), logId));
             }
@@ -218,7 +219,7 @@ final class TierSimulation implements AutoCloseable {
     final class Leader implements TierMember {
         final SteppedStore store = new SteppedStore(objects, lineage, () -> nowMs);
         final TierProblems problems = new TierProblems();
-        final PackStore packs = new PackStore(store, problems);
+        final PackStore packs = new PackStore(store, problems, Environment.system());
         private final long term = ++terms;
         final PackScrubber scrubber = new PackScrubber(index::archive, packs, problems, config);
         final TierLeader work = new TierLeader(
@@ -252,6 +253,11 @@ final class TierSimulation implements AutoCloseable {
 
         void settle() {
             runFor(DELETE_DELAY.multipliedBy(12));
+        }
+
+        @Override
+        public Environment environment() {
+            return Environment.system();
         }
 
         @Override

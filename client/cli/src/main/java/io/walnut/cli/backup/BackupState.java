@@ -10,6 +10,7 @@ import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
@@ -126,7 +127,7 @@ final class BackupState implements AutoCloseable {
                         state.apply(++lsn, new Command.EndTransaction(0, known.id(), known.producer(), false).encode());
             }
         }
-        archived = new ArchiveReader(packs, CACHE_BYTES, READ_TIMEOUT);
+        archived = new ArchiveReader(packs, CACHE_BYTES, READ_TIMEOUT, Environment.system());
     }
 
     /** Returns the last entry, or -1. */

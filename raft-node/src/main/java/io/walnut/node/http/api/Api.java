@@ -16,6 +16,7 @@ import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
 import io.walnut.node.service.cluster.ClusterOperations;
+import io.walnut.node.task.Environment;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -114,7 +115,11 @@ public final class Api {
         CallContext context;
         try {
             context = new CallContext(
-                    name, request.caller(), request, OptionalLong.of(System.nanoTime() + timeout.toNanos()));
+                    name,
+                    request.caller(),
+                    request,
+                    OptionalLong.of(System.nanoTime() + timeout.toNanos()),
+                    Environment.system());
             route.rule().check(context, query);
         } catch (AccessRefusedException e) {
             throw ApiException.of(ServiceException.accessRefused(e, request.refused(name, e)));

@@ -1,12 +1,13 @@
 package io.walnut.node.raft.clock;
 
+import io.walnut.node.task.Environment;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -90,6 +91,7 @@ public final class ClusterClock {
     private final Source source;
     private final InstantSource wallClock;
     private final LongSupplier nanoClock;
+    private final LongConsumer park;
     private volatile @Nullable Decision last;
 
     // Guarded by this.
@@ -98,7 +100,12 @@ public final class ClusterClock {
     private long term = -1;
     private long askingSinceNanos;
 
-    public ClusterClock(Source source, InstantSource wallClock, LongSupplier nanoClock) {
+    public ClusterClock(Source source, Environment environment) {
+        this(source, environment, environment::nanoTime, environment::park);
+    }
+
+    ClusterClock(Source source, InstantSource wallClock, LongSupplier nanoClock, LongConsumer park) {
+        this.park = park;
         this.source = source;
         this.wallClock = wallClock;
         this.nanoClock = nanoClock;
@@ -115,7 +122,7 @@ public final class ClusterClock {
                     || Thread.currentThread().isInterrupted()) {
                 break;
             }
-            LockSupport.parkNanos(POLL_NANOS);
+            park.accept(POLL_NANOS);
         }
         return time;
     }

@@ -8,6 +8,7 @@ import io.walnut.node.security.Principal;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.task.Environment;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
@@ -87,7 +88,9 @@ public final class ForwardedCalls {
         Origin origin = new Origin(in.readUTF(), access);
         try {
             return handler.answer(
-                    new CallContext(name, access.identify(who, null), origin, OptionalLong.empty()), in.readAllBytes());
+                    new CallContext(
+                            name, access.identify(who, null), origin, OptionalLong.empty(), Environment.system()),
+                    in.readAllBytes());
         } catch (AccessRefusedException e) {
             throw new IOException(origin.refused(name, e), e);
         }

@@ -1,14 +1,13 @@
 package io.walnut.node.service.group;
 
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.health.VoterDisks;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.task.PeriodicTask;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,7 +27,7 @@ public final class CapacityWatch implements AutoCloseable {
     /** Usually short enough to learn of a full disk before the node's last prepared segment is full. */
     private static final Duration INTERVAL = Duration.ofMillis(250);
 
-    private final RaftGroupNode group;
+    private final RaftMember group;
     private final GroupLeader leader;
     private final String nodeId;
     private final ScheduledExecutorService timer;
@@ -36,12 +35,11 @@ public final class CapacityWatch implements AutoCloseable {
     // Owned by the thread of the timer.
     private boolean refusing;
 
-    public CapacityWatch(RaftGroupNode group, GroupLeader leader, NodeConfig config) {
+    public CapacityWatch(RaftMember group, GroupLeader leader, NodeConfig config) {
         this.group = group;
         this.leader = leader;
         this.nodeId = config.nodeId();
-        this.timer = Executors.newSingleThreadScheduledExecutor(
-                Thread.ofPlatform().daemon().name("capacity-watch").factory());
+        this.timer = group.environment().newTimer("capacity-watch");
         new PeriodicTask("check for full disks", this::checkDisks).schedule(timer, INTERVAL, INTERVAL);
         new PeriodicTask("check for full heaps", this::checkHeaps).schedule(timer, INTERVAL, INTERVAL);
     }
@@ -49,7 +47,7 @@ public final class CapacityWatch implements AutoCloseable {
     /** Reports this node's heap, and learns the limits of the followers. */
     private void checkHeaps() {
         HeapGuard heap = leader.heap();
-        group.health().reportHeap(heap.ownLimit().bytes(), heap.ownLimit().isNearlyReached(heap.usage()));
+        group.reportHeap(heap.ownLimit().bytes(), heap.ownLimit().isNearlyReached(heap.usage()));
         Map<String, Long> limits = new HashMap<>();
         group.followers().forEach((id, fields) -> {
             if (fields.heapLimitBytes() > 0) {
@@ -70,8 +68,7 @@ public final class CapacityWatch implements AutoCloseable {
             refuse("");
             return;
         }
-        VoterDisks disks =
-                VoterDisks.of(nodeId, group.health().storageFull().isPresent(), group.members(), group.followers());
+        VoterDisks disks = VoterDisks.of(nodeId, group.storageFull().isPresent(), group.members(), group.followers());
         refuse(
                 disks.majorityHasSpace()
                         ? ""

@@ -5,7 +5,7 @@ import io.walnut.node.append.CommandLog;
 import io.walnut.node.append.CommandRefusedException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.service.AppendReceipt;
 import io.walnut.node.service.CreatedLog;
@@ -27,7 +27,7 @@ import java.util.concurrent.CompletionException;
 
 /** Changes the named logs through this node's member of the Raft group, if the disks and the heaps have space for the change. */
 public final class GroupLeader implements LogLeader, AutoCloseable {
-    private final RaftGroupNode group;
+    private final RaftMember group;
     private final LogReplica replica;
     private final String nodeId;
     private final boolean hasTier;
@@ -38,7 +38,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     private final StateUpgrade upgrade;
     private final UpgradeFinalizer finalizer;
 
-    public GroupLeader(RaftGroupNode group, LogReplica replica, NodeConfig config, NodeMetrics metrics) {
+    public GroupLeader(RaftMember group, LogReplica replica, NodeConfig config, long heapBytes, NodeMetrics metrics) {
         this.group = group;
         this.replica = replica;
         this.nodeId = config.nodeId();
@@ -50,10 +50,11 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
                         config.append().inFlightEntries(),
                         config.limits().entryBytes(),
                         config.limits().inFlightBytes()),
-                metrics);
-        this.freeSpace = new FreeSpaceGuard(group.health()::storageFull, config.segmentBytes());
-        this.heap = new HeapGuard(
-                group.logs().pages()::index, config, Runtime.getRuntime().maxMemory(), metrics.heapRefused);
+                metrics,
+                group.environment());
+        this.freeSpace = new FreeSpaceGuard(group::storageFull, config.segmentBytes());
+        this.heap =
+                new HeapGuard(group.logs().pages()::index, config, heapBytes, metrics.heapRefused, group.environment());
         this.upgrade = new StateUpgrade(group, this, nodeId);
         this.finalizer = new UpgradeFinalizer(group, this, upgrade, config);
     }
@@ -83,7 +84,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
             }
             throw ServiceException.notLeader(nodeId, leader);
         }
-        Optional<String> stale = group.reads().stale();
+        Optional<String> stale = group.stale();
         if (stale.isPresent()) {
             throw ServiceException.askAnotherNode(nodeId, stale.get());
         }
@@ -251,7 +252,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
 
     /** Returns the time of the cluster. Blocks and fails like {@link #nowMs}. */
     public ClusterClock.Time time() throws ServiceException {
-        return group.writes().clock().await().orElseThrow(this::whyNoTime);
+        return group.clock().await().orElseThrow(this::whyNoTime);
     }
 
     private ServiceException whyNoTime() {

@@ -3,13 +3,14 @@ package io.walnut.node.service.group;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyIndex;
 import io.walnut.node.raft.LogView;
-import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftMember;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.service.LogReplica;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.logs.Backlogs;
 import io.walnut.wal.logs.CursorState;
@@ -40,20 +41,25 @@ import java.util.function.Consumer;
 
 /** Reads the named logs from this node's member of the Raft group. */
 public final class GroupReplica implements LogReplica, AutoCloseable {
-    private final RaftGroupNode group;
+    private final RaftMember group;
     private final LogView view;
     private final PageReader pages;
     private final String nodeId;
     private final KeyIndex keys;
 
     /** Starts to index keys in a directory. */
-    public GroupReplica(RaftGroupNode group, String nodeId, Path keyDirectory) {
+    public GroupReplica(RaftMember group, String nodeId, Path keyDirectory) {
         this.group = group;
         this.view = group.logs();
         this.pages = view.pages();
         this.nodeId = nodeId;
-        this.keys = new KeyIndex(pages, keyDirectory, this::readBarrier);
+        this.keys = new KeyIndex(pages, keyDirectory, this::readBarrier, group.environment());
         view.addListener(keys.listener());
+    }
+
+    @Override
+    public Environment environment() {
+        return group.environment();
     }
 
     @Override
@@ -185,8 +191,7 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
         if (!record.next() || record.timeToLiveMs() == BatchWriter.FOR_EVER) {
             return false;
         }
-        long nowMs = group.expiryClock()
-                .nowMs()
+        long nowMs = group.expiryTimeMs()
                 .orElseThrow(() -> ServiceException.askAnotherNode(nodeId, "has not heard the clocks of a majority"));
         return record.isExpired(run.timestampMs(), nowMs);
     }
@@ -291,23 +296,22 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
 
     @Override
     public long appliedIndex() {
-        return group.reads().appliedIndex();
+        return group.appliedIndex();
     }
 
     @Override
     public Optional<String> stale() {
-        return group.reads().stale();
+        return group.stale();
     }
 
     @Override
     public CompletableFuture<?> readBarrier() {
         // A node that has lost its group fails at once, because the barrier would not complete before the client's
         // timeout.
-        return group.reads()
-                .stale()
+        return group.stale()
                 .<CompletableFuture<?>>map(
                         why -> CompletableFuture.failedFuture(ServiceException.askAnotherNode(nodeId, why)))
-                .orElseGet(group.reads()::readBarrier);
+                .orElseGet(group::readBarrier);
     }
 
     @Override

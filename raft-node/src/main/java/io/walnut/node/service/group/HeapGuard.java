@@ -1,11 +1,11 @@
 package io.walnut.node.service.group;
 
 import com.codahale.metrics.Counter;
-import com.google.common.base.Suppliers;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.HeapLimit;
@@ -13,13 +13,15 @@ import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.HeapUsage.Kind;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.TransactionalIdShares;
-import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Refuses, at the leader, the commands for which the heap of a member has no space. Every member holds the same state, so the
@@ -28,20 +30,25 @@ import java.util.function.Supplier;
  * <p>The leader applies the smallest limit of all members that it has heard from since it started, even if that member is now down.
  */
 public final class HeapGuard {
+    private final Environment environment;
     private final Supplier<LogIndex> index;
     private final MemberLimit own;
     private final Counter refusals;
     private final Map<String, Long> heard = new HashMap<>(); // guarded by this
-    private final Supplier<TransactionalIdShares> idShares;
+    private final AtomicReference<@Nullable CountedShares> counted = new AtomicReference<>();
+
+    private record CountedShares(TransactionalIdShares shares, long nanos) {}
+
     private volatile MemberLimit smallest;
 
     private record MemberLimit(String nodeId, HeapLimit limit) {}
 
-    HeapGuard(Supplier<LogIndex> index, NodeConfig config, long heapBytes, Counter refusals) {
+    HeapGuard(Supplier<LogIndex> index, NodeConfig config, long heapBytes, Counter refusals, Environment environment) {
+        this.environment = environment;
+
         this.refusals = refusals;
         this.index = index;
-        this.idShares = Suppliers.memoizeWithExpiration(
-                () -> new TransactionalIdShares(index.get().transactions()), Duration.ofSeconds(5));
+
         this.own = new MemberLimit(
                 config.nodeId(), new HeapLimit(heapBytes / 100 * config.heap().percent()));
         this.smallest = own;
@@ -88,7 +95,7 @@ public final class HeapGuard {
                 && index.get().transaction(init.id()).isEmpty()) {
             long count = usage().transactions().count();
             int capacity = TransactionalIdShares.capacity(member.limit.bytes());
-            if (count > capacity && idShares.get().mustWait(init, count, capacity)) {
+            if (count > capacity && idShares().mustWait(init, count, capacity)) {
                 throw ServiceException.of(
                         Code.OVERLOADED,
                         "there are " + count + " transactional ids, expected at most " + capacity
@@ -102,6 +109,19 @@ public final class HeapGuard {
         Optional<Kind> refused = member.limit.refuses(index.get(), batch);
         if (refused.isPresent() && !(refused.get() == Kind.PRODUCERS && isOfCoordinator(batch))) {
             throw refusal(member, refused.get(), 0);
+        }
+    }
+
+    /** Counts at most once in five seconds. */
+    private TransactionalIdShares idShares() {
+        synchronized (counted) {
+            CountedShares known = counted.get();
+            if (known == null || environment.nanoTime() - known.nanos > TimeUnit.SECONDS.toNanos(5)) {
+                known = new CountedShares(
+                        new TransactionalIdShares(index.get().transactions()), environment.nanoTime());
+                counted.set(known);
+            }
+            return known.shares;
         }
     }
 

@@ -1,7 +1,8 @@
 package io.walnut.node.service.group;
 
-import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftMember;
 import io.walnut.node.service.ServiceException;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.StateVersion;
 import java.time.Duration;
@@ -28,7 +29,8 @@ final class StateUpgrade {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
     private static final Duration WARNING_INTERVAL = Duration.ofMinutes(1);
 
-    private final RaftGroupNode group;
+    private final Environment environment;
+    private final RaftMember group;
     private final GroupLeader leader;
     private final String nodeId;
 
@@ -36,9 +38,11 @@ final class StateUpgrade {
     private final Set<String> supportSettings = new HashSet<>();
 
     private CompletableFuture<?> upgrade = CompletableFuture.completedFuture(null);
-    private long nextWarningNanos = System.nanoTime();
+    private long nextWarningNanos;
 
-    StateUpgrade(RaftGroupNode group, GroupLeader leader, String nodeId) {
+    StateUpgrade(RaftMember group, GroupLeader leader, String nodeId) {
+        this.environment = group.environment();
+        this.nextWarningNanos = environment.nanoTime();
         this.group = group;
         this.leader = leader;
         this.nodeId = nodeId;
@@ -74,7 +78,7 @@ final class StateUpgrade {
 
     /** Returns when the state has at least this version. The message of a failure begins with {@code context}. */
     void switchTo(int version, String context) throws ServiceException {
-        long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
+        long deadlineNanos = environment.nanoTime() + TIMEOUT.toNanos();
         while (group.logs().version() < version) {
             leader.requireLeader();
             SupportedVersions supported = SupportedVersions.of(group, nodeId);
@@ -83,12 +87,12 @@ final class StateUpgrade {
             if (supported.common() < version) {
                 throw ServiceException.refused(problem);
             }
-            if (System.nanoTime() - deadlineNanos > 0) {
+            if (environment.nanoTime() - deadlineNanos > 0) {
                 throw ServiceException.unavailable(problem);
             }
             poll(version);
             try {
-                Thread.sleep(POLL_INTERVAL);
+                environment.sleep(POLL_INTERVAL);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw ServiceException.unavailable("this node is stopping");
@@ -122,8 +126,8 @@ final class StateUpgrade {
         } else if (group.logs().version() < StateVersion.SETTINGS
                 && supportSettings.equals(supported.byMember().keySet())) {
             propose(StateVersion.SETTINGS);
-        } else if (System.nanoTime() - nextWarningNanos >= 0) {
-            nextWarningNanos = System.nanoTime() + WARNING_INTERVAL.toNanos();
+        } else if (environment.nanoTime() - nextWarningNanos >= 0) {
+            nextWarningNanos = environment.nanoTime() + WARNING_INTERVAL.toNanos();
             LOG.warn(
                     "node={}: the switch to version {} of the state waits: {}",
                     nodeId,

@@ -1,6 +1,6 @@
 package io.walnut.node.service.group;
 
-import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.wal.logs.StateVersion;
@@ -15,7 +15,7 @@ import java.util.TreeMap;
  * @param hasMajority whether a majority of the voters answer
  */
 record SupportedVersions(Map<String, Integer> byMember, boolean hasMajority) {
-    static SupportedVersions of(RaftGroupNode group, String leaderId) {
+    static SupportedVersions of(RaftMember group, String leaderId) {
         Map<String, FollowerFields> answering = group.followers();
         Map<String, Integer> byMember = new TreeMap<>();
         int lead = 0;

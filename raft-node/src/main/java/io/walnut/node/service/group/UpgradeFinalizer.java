@@ -1,7 +1,7 @@
 package io.walnut.node.service.group;
 
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.members.UpgradeSchedule;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.service.ServiceException;
@@ -23,7 +23,7 @@ public final class UpgradeFinalizer {
     private static final Logger LOG = LoggerFactory.getLogger(UpgradeFinalizer.class);
     private static final Duration LONGEST_POSTPONEMENT = Duration.ofDays(365);
 
-    private final RaftGroupNode group;
+    private final RaftMember group;
     private final GroupLeader leader;
     private final StateUpgrade upgrade;
     private final String nodeId;
@@ -38,7 +38,7 @@ public final class UpgradeFinalizer {
      */
     public record Progress(int inUse, int latest, OptionalLong dueMs, long notBeforeMs, Optional<String> obstacle) {}
 
-    UpgradeFinalizer(RaftGroupNode group, GroupLeader leader, StateUpgrade upgrade, NodeConfig config) {
+    UpgradeFinalizer(RaftMember group, GroupLeader leader, StateUpgrade upgrade, NodeConfig config) {
         this.group = group;
         this.leader = leader;
         this.upgrade = upgrade;
@@ -49,18 +49,13 @@ public final class UpgradeFinalizer {
     /** Updates the schedule, and begins the switch if it is due. To be called regularly while this member leads. */
     public synchronized void step(long nowMs) throws SubmitException, InterruptedException {
         int inUse = group.logs().version();
-        UpgradeSchedule stored = group.membershipChanges().upgradeSchedule();
+        UpgradeSchedule stored = group.upgradeSchedule();
         if (inUse < StateVersion.SETTINGS || (inUse == StateVersion.latest() && stored.equals(UpgradeSchedule.NONE))) {
             return; // StateUpgrade leaves version 1 as soon as it can
         }
         SupportedVersions versions = SupportedVersions.of(group, nodeId);
         UpgradeSchedule next = stored.next(new UpgradeSchedule.Facts(
-                inUse,
-                versions.common(),
-                versions.allAnswer(),
-                group.status().term(),
-                group.membershipChanges().previousTerm(),
-                nowMs));
+                inUse, versions.common(), versions.allAnswer(), group.term(), group.previousTerm(), nowMs));
         if (!next.equals(stored)) {
             store(stored, next);
         }
@@ -74,7 +69,7 @@ public final class UpgradeFinalizer {
         step(leader.time().earliestMs());
         int inUse = group.logs().version();
         int latest = StateVersion.latest();
-        UpgradeSchedule schedule = group.membershipChanges().upgradeSchedule();
+        UpgradeSchedule schedule = group.upgradeSchedule();
         return inUse == latest
                 ? new Progress(inUse, latest, OptionalLong.empty(), 0, Optional.empty())
                 : new Progress(
@@ -100,7 +95,7 @@ public final class UpgradeFinalizer {
                     + " days; expected a time from 1ms to " + TimeSpan.print(LONGEST_POSTPONEMENT));
         }
         leader.requireLeader();
-        UpgradeSchedule stored = group.membershipChanges().upgradeSchedule();
+        UpgradeSchedule stored = group.upgradeSchedule();
         if (group.logs().version() < StateVersion.latest()) {
             store(stored, stored.postponedUntil(leader.nowMs() + time.toMillis()));
         }
@@ -112,7 +107,7 @@ public final class UpgradeFinalizer {
     }
 
     private void store(UpgradeSchedule stored, UpgradeSchedule next) throws SubmitException, InterruptedException {
-        group.membershipChanges().replaceUpgradeSchedule(stored, next);
+        group.replaceUpgradeSchedule(stored, next);
         next.dueMs(delay)
                 .ifPresent(dueMs -> LOG.info(
                         "node={}: the state will switch to version {} at {}, which ends the time for a rollback; see 'walnut upgrade status'",

@@ -8,6 +8,7 @@ import io.walnut.node.raft.clock.ClusterClock.Time;
 import io.walnut.node.raft.clock.ClusterClock.Voter;
 import java.time.Instant;
 import java.util.List;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -33,7 +34,8 @@ class ClusterClockTest {
                 }
             },
             () -> Instant.ofEpochMilli(now + ownErrorMs),
-            () -> nanos);
+            () -> nanos,
+            LockSupport::parkNanos);
 
     @Test
     void onlyALeaderHasATimeAndASingleVoterUsesItsOwn() {

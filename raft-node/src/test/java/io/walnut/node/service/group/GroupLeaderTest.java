@@ -9,12 +9,14 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
+import io.walnut.node.raft.RatisMember;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.service.Batches;
 import io.walnut.node.service.CreatedLog;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
@@ -68,8 +70,13 @@ class GroupLeaderTest {
         group = RaftGroupNode.start(options, failure -> {
             throw new AssertionError(failure);
         });
-        replica = new GroupReplica(group, "n1", directory.resolve("keys"));
-        leader = new GroupLeader(group, replica, config, new NodeMetrics());
+        replica = new GroupReplica(new RatisMember(group, Environment.system()), "n1", directory.resolve("keys"));
+        leader = new GroupLeader(
+                new RatisMember(group, Environment.system()),
+                replica,
+                config,
+                Runtime.getRuntime().maxMemory(),
+                new NodeMetrics());
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
         while (!group.isReadyLeader()) {
             assertThat(System.nanoTime()).as("deadline").isLessThan(deadline);
@@ -111,7 +118,8 @@ class GroupLeaderTest {
 
     @Test
     void refusedPartitionsAreReportedWithTheHeapThatTheyNeed() {
-        HeapGuard guard = new HeapGuard(group.logs().pages()::index, config, 2 << 20, new NodeMetrics().heapRefused);
+        HeapGuard guard = new HeapGuard(
+                group.logs().pages()::index, config, 2 << 20, new NodeMetrics().heapRefused, Environment.system());
         assertThatThrownBy(() -> guard.check(new Command.CreateSeries(0, "topic", 50_000, Map.of(), "")))
                 .hasMessageContaining("its limit is 1.2 MiB")
                 .hasMessageFindingMatch("need another [1-9][0-9.]+ MiB; use fewer partitions");

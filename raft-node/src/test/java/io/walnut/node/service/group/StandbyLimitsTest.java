@@ -12,8 +12,10 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RatisMember;
 import io.walnut.node.raft.health.Alarm;
 import io.walnut.node.raft.members.Member;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
@@ -40,8 +42,12 @@ class StandbyLimitsTest {
         NodeConfig config = config(0, ports, "always");
         try (RaftGroupNode voter = start(config);
                 GroupLeader leader = new GroupLeader(
-                        voter, new GroupReplica(voter, "n0", directory.resolve("keys")), config, new NodeMetrics());
-                CapacityWatch _ = new CapacityWatch(voter, leader, config)) {
+                        new RatisMember(voter, Environment.system()),
+                        new GroupReplica(new RatisMember(voter, Environment.system()), "n0", directory.resolve("keys")),
+                        config,
+                        Runtime.getRuntime().maxMemory(),
+                        new NodeMetrics());
+                CapacityWatch _ = new CapacityWatch(new RatisMember(voter, Environment.system()), leader, config)) {
             await("a leader", voter::isReadyLeader);
             leader.submit(new Command.Upgrade(StateVersion.SETTINGS)).join();
             try (RaftGroupNode other = start(config(1, ports, "always"))) {

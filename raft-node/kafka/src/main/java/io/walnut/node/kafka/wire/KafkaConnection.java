@@ -12,6 +12,7 @@ import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.ServiceException;
+import io.walnut.node.task.Environment;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -356,7 +357,11 @@ final class KafkaConnection {
             Caller caller = authentication.admit();
 
             var call = new CallContext(
-                    name, caller, new Source(socket, remote.toString(), header.clientId()), OptionalLong.empty());
+                    name,
+                    caller,
+                    new Source(socket, remote.toString(), header.clientId()),
+                    OptionalLong.empty(),
+                    Environment.system());
             SecurityProtocol protocol = port.usesTls ? SecurityProtocol.SSL : SecurityProtocol.PLAINTEXT;
             var context = new RequestContext(
                     header,
