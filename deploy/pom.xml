@@ -37,6 +37,10 @@
 
   <build>
     <plugins>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>build-helper-maven-plugin</artifactId>
+      </plugin>
       <!-- Before the assembly, which packs the man pages and the completion script. -->
       <plugin>
         <groupId>org.codehaus.mojo</groupId>

@@ -68,12 +68,6 @@
       <version>4.2.0</version>
       <scope>test</scope>
     </dependency>
-    <dependency>
-      <groupId>org.awaitility</groupId>
-      <artifactId>awaitility</artifactId>
-      <version>4.3.0</version>
-      <scope>test</scope>
-    </dependency>
     <!-- The nodes run from the distribution, which must be packed first. -->
     <dependency>
       <groupId>io.walnut</groupId>

@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -265,7 +266,7 @@ class AppenderTest {
         CompletableFuture<Throwable> thrown = new CompletableFuture<>();
         Thread closer = new Thread(() -> thrown.complete(catchThrowable(appender::close)));
         closer.start();
-        Await.until(() -> closer.getState() == Thread.State.TIMED_WAITING);
+        await(() -> closer.getState() == Thread.State.TIMED_WAITING);
 
         closer.interrupt();
         assertThat(thrown.get()).isInstanceOf(WalnutException.Interrupted.class);
@@ -304,7 +305,7 @@ class AppenderTest {
         CompletableFuture<Throwable> flushed = new CompletableFuture<>();
         Thread flusher = new Thread(() -> flushed.complete(catchThrowable(appender::flush)));
         flusher.start();
-        Await.until(() -> flusher.getState() == Thread.State.WAITING);
+        await(() -> flusher.getState() == Thread.State.WAITING);
         CompletableFuture<Appended> later = appender.append(Record.of("later".getBytes(UTF_8)));
         otherAdded.countDown();
 
@@ -346,7 +347,7 @@ class AppenderTest {
                 }
             })));
             thread.start();
-            Await.until(() -> thread.getState() == Thread.State.TIMED_WAITING);
+            await(() -> thread.getState() == Thread.State.TIMED_WAITING);
         }
 
         void interrupt() {

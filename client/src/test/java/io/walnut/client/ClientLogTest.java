@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
@@ -63,7 +64,7 @@ class ClientLogTest {
             for (int i = 0; i < 5; i++) {
                 client.append("log", Record.of(new byte[1]));
             }
-            Await.until(() -> lines().contains("endpoint=n1:7420: connected"));
+            await(() -> lines().contains("endpoint=n1:7420: connected"));
             assertThat(lines()).containsOnlyOnce("endpoint=n1:7420: calls now go to this node");
 
             cluster.leader("n2:7420");
@@ -71,11 +72,11 @@ class ClientLogTest {
             assertThat(lines())
                     .containsOnlyOnce("endpoint=n2:7420: calls now go to this node, the leader according to n1:7420");
 
-            Await.until(() -> lines().contains("endpoint=n2:7420: connected"));
+            await(() -> lines().contains("endpoint=n2:7420: connected"));
             cluster.leader("n3:7420");
             cluster.kill("n2:7420");
             client.append("log", Record.of(new byte[1]));
-            Await.until(() -> lines().contains("endpoint=n2:7420: disconnected"));
+            await(() -> lines().contains("endpoint=n2:7420: disconnected"));
         }
         assertThat(events).allMatch(event -> event.getThrowableProxy() == null);
         assertThat(warnings()).isEmpty();
@@ -86,7 +87,7 @@ class ClientLogTest {
         try (Walnut client = cluster.client().build()) {
             client.createLog("forgotten");
             forget(client);
-            Await.until(() -> {
+            await(() -> {
                 System.gc();
                 return !warnings().isEmpty();
             });

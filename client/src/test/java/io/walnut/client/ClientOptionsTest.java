@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -156,7 +157,7 @@ class ClientOptionsTest {
                     .toList();
             long offset = from / logs.size();
             assertThat(appends).allMatch(append -> append.join().firstOffset() == offset);
-            Await.until(() -> client.pipelines.sharedCount() <= OpenPipelines.MAX_KEPT);
+            await(() -> client.pipelines.sharedCount() <= OpenPipelines.MAX_KEPT);
         }
         assertThat(cluster.logs.values()).allMatch(log -> log.producers.size() <= 1);
     }

@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.client.FakeCluster.Fault;
@@ -120,7 +121,7 @@ class InterruptionTest {
             }
         });
         Thread thread = running.get();
-        Await.until(() -> condition.getAsBoolean()
+        await(() -> condition.getAsBoolean()
                 && Set.of(Thread.State.WAITING, Thread.State.TIMED_WAITING).contains(thread.getState()));
         executor.shutdownNow();
         return ended.get();
@@ -164,11 +165,11 @@ class InterruptionTest {
         cluster.leader("");
         Walnut other = cluster.client().build();
         CompletableFuture<LogInfo> created = other.createLogAsync("log");
-        Await.until(() -> Thread.getAllStackTraces().keySet().stream()
+        await(() -> Thread.getAllStackTraces().keySet().stream()
                 .anyMatch(thread -> thread.getName().equals("walnut-client-call")
                         && thread.getState() == Thread.State.TIMED_WAITING));
         other.close();
-        Await.until(created::isDone);
+        await(created::isDone);
         assertThat(Objects.requireNonNull(
                         created.handle((log, failure) -> failure).get()))
                 .cause()

@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -268,7 +269,7 @@ class LogReaderTest {
         List<Throwable> ended = new ArrayList<>();
         Thread reader = new Thread(() -> ended.add(catchThrowable(tail::next)));
         reader.start();
-        Await.until(() -> reader.getState() == Thread.State.TIMED_WAITING);
+        await(() -> reader.getState() == Thread.State.TIMED_WAITING);
         other.close();
         reader.join();
         assertThat(ended).singleElement().isInstanceOf(IllegalStateException.class);
@@ -281,7 +282,7 @@ class LogReaderTest {
         List<Boolean> ended = new ArrayList<>();
         Thread reader = new Thread(() -> ended.add(tail.next() == null));
         reader.start();
-        Await.until(() -> reader.getState() == Thread.State.TIMED_WAITING);
+        await(() -> reader.getState() == Thread.State.TIMED_WAITING);
         tail.close();
         reader.join();
         assertThat(ended).containsExactly(true);

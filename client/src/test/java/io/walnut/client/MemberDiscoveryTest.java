@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
@@ -17,7 +18,7 @@ class MemberDiscoveryTest {
             cluster.advertiseUnreachableNames();
             Router router = new Router(List.of("n1:7420", "n2:7420", "n3:7420"));
             new MemberDiscovery(transport, router).start();
-            Await.until(() -> router.size() == 3
+            await(() -> router.size() == 3
                     && leaderAfter(router, "n1:7420", "inside-n3:7420").equals("n3:7420"));
 
             assertThat(leaderAfter(router, "n1:7420", "inside-n2:7420")).isEqualTo("n2:7420");

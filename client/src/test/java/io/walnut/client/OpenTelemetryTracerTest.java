@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -110,7 +111,7 @@ class OpenTelemetryTracerTest {
     }
 
     private static SpanData onlySpan() throws Exception {
-        Await.until(() -> !TELEMETRY.getSpans().isEmpty());
+        await(() -> !TELEMETRY.getSpans().isEmpty());
         assertThat(TELEMETRY.getSpans()).hasSize(1);
         return TELEMETRY.getSpans().get(0);
     }

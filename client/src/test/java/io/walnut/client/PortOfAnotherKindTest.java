@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -92,7 +93,7 @@ class PortOfAnotherKindTest {
             String silent = "127.0.0.1:" + port.getLocalPort();
             assertThatThrownBy(walnut::status).isInstanceOf(WalnutException.InvalidRequest.class);
             // Another thread notes the connection, and may first schedule a check of the node's port.
-            Await.until(walnut.cluster.transport()::hasConnected);
+            await(walnut.cluster.transport()::hasConnected);
             clock.jump(UNTIL_CHECK);
             assertThat(clock.hasDelayedTask()).isFalse();
 
@@ -122,7 +123,7 @@ class PortOfAnotherKindTest {
 
     /** Waits for this many calls in addition to the one with which a new client asks for the members. */
     private static void awaitCalls(SimulatedClock clock, int calls) throws Exception {
-        Await.until(() -> clock.sentCalls() > calls);
+        await(() -> clock.sentCalls() > calls);
     }
 
     /**
@@ -130,9 +131,9 @@ class PortOfAnotherKindTest {
      * delayed task may be pending.
      */
     private static Thread beginCheck(SimulatedClock clock, Duration time) throws Exception {
-        Await.until(clock::hasDelayedTask);
+        await(clock::hasDelayedTask);
         clock.jump(time);
-        Await.until(() -> clock.waitingThread(CHECK_THREAD).isPresent());
+        await(() -> clock.waitingThread(CHECK_THREAD).isPresent());
         return clock.waitingThread(CHECK_THREAD).orElseThrow();
     }
 

@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -102,7 +103,7 @@ class RefusalTest {
         cluster.leader("");
         try (Walnut walnut = client(ErrorCode.ERROR_CODE_PERMISSION_DENIED)) {
             var created = walnut.createLogAsync("b");
-            Await.until(() -> refusals.get() > 3 || created.isDone());
+            await(() -> refusals.get() > 3 || created.isDone());
             cluster.leader("n2:7420");
             assertThat(created.join().name()).isEqualTo("b");
         }

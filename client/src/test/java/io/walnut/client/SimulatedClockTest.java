@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -15,7 +16,7 @@ class SimulatedClockTest {
                 new Thread(() -> clock.runLater(1_000, Runnable::run, () -> ranAt.complete(clock.elapsed())));
         synchronized (clock) { // keeps the task out of the queue until the jump is over
             scheduling.start();
-            Await.until(() -> scheduling.getState() == Thread.State.BLOCKED);
+            await(() -> scheduling.getState() == Thread.State.BLOCKED);
             clock.jump(Duration.ofSeconds(1));
         }
         scheduling.join();

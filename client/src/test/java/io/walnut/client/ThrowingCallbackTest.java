@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -79,7 +80,7 @@ class ThrowingCallbackTest {
                 })) {
             appender.add(new byte[1]);
             appender.flush();
-            Await.until(logged::isDone);
+            await(logged::isDone);
         }
     }
 
@@ -100,7 +101,7 @@ class ThrowingCallbackTest {
         Failures subscriber = new Failures();
         try (Walnut client = cluster.client().interceptor(throwingAt("Read", 1)).build()) {
             client.readPublisher("log", ReadOptions.from(0)).subscribe(subscriber);
-            Await.until(subscriber.failure::isDone);
+            await(subscriber.failure::isDone);
         }
         assertThat(subscriber.failure.get()).isSameAs(error);
     }
@@ -114,7 +115,7 @@ class ThrowingCallbackTest {
                     throw error;
                 }
             });
-            Await.until(logged::isDone);
+            await(logged::isDone);
         }
     }
 

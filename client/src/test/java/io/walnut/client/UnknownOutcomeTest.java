@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -88,7 +89,7 @@ class UnknownOutcomeTest {
         try (Walnut patient = cluster.simulatedClient().build()) {
             Appender failing = patient.appender("log");
             failing.add("late".getBytes(UTF_8));
-            Await.until(() -> attempts.get() == 1);
+            await(() -> attempts.get() == 1);
             cluster.kill("n1:7420");
             cluster.restart("n1:7420");
             assertThatThrownBy(failing::flush)

@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -86,7 +87,7 @@ class WaitQueueTest {
     /** Until the answer before has come, and every thread that it has woken waits again: else several answers wake them once. */
     private void awaitQuiet(BooleanSupplier answered) {
         try {
-            Await.until(() -> answered.getAsBoolean()
+            await(() -> answered.getAsBoolean()
                     && threads.stream().map(Thread::getState).allMatch(QUIET::contains));
         } catch (Exception e) {
             throw new AssertionError(e);

@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -186,7 +187,7 @@ class WalnutTest {
                 .deadline(Duration.ofHours(1))
                 .build()) {
             one.createLog("log");
-            Await.until(() -> one.knownNodes() == 3);
+            await(() -> one.knownNodes() == 3);
             cluster.leader("n2:7420");
             cluster.kill("n1:7420");
             assertThat(one.append("log", Record.of(new byte[1])).firstOffset()).isZero();

@@ -5,6 +5,7 @@ import static io.walnut.deploy.Manifests.environment;
 import static io.walnut.deploy.Manifests.named;
 import static io.walnut.deploy.Manifests.only;
 import static io.walnut.deploy.Manifests.resources;
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -21,6 +22,7 @@ import io.walnut.node.Node;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.net.FreePorts;
 import io.walnut.pem.Pem;
+import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.nio.file.Files;
@@ -226,7 +228,7 @@ class PackagedNodeTest {
     private static Node start(NodeConfig config, String checkOption) throws Exception {
         Node node = Node.start(config, Throwable::printStackTrace);
         try {
-            Await.until("the health check to pass", Duration.ofMinutes(2), () -> isReady(config, checkOption));
+            await("the health check to pass", Duration.ofMinutes(2), () -> isReady(config, checkOption));
             return node;
         } catch (Exception | AssertionError e) {
             node.close();

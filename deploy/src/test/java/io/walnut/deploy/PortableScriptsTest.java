@@ -2,6 +2,7 @@ package io.walnut.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileVisitResult;

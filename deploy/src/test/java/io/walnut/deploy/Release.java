@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.walnut.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,7 +35,7 @@ final class Release {
     }
 
     static void await(String what, Callable<Boolean> condition) throws Exception {
-        Await.until(what, DEADLINE, condition);
+        Await.await(what, DEADLINE, condition);
     }
 
     // ---- Helm

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -60,7 +61,7 @@ class ClusterHeapTest {
                         var _ = another.appendAll(toAll);
                     }
                 }
-                Members.await(
+                await(
                         "only the named producer is left",
                         () -> IntStream.rangeClosed(1, 3).allMatch(n -> cluster.value(n, PRODUCERS) == 1));
                 appendFour.run();
@@ -81,11 +82,10 @@ class ClusterHeapTest {
                     .isInstanceOf(WalnutException.HeapFull.class)
                     .hasMessageContaining("the heap of node n3 has no space for more cursors");
             Alarms alarms = new Alarms(walnut.admin());
-            Members.await("the alarm", () -> membersWith(alarms, "heap").equals(List.of("n3")));
+            await("the alarm", () -> membersWith(alarms, "heap").equals(List.of("n3")));
 
             cluster.stop(3);
-            Members.await(
-                    "n3 is missed", () -> !membersWith(alarms, "unreachable").isEmpty());
+            await("n3 is missed", () -> !membersWith(alarms, "unreachable").isEmpty());
             assertThatThrownBy(() -> walnut.commitCursor("first", "new", 0))
                     .isInstanceOf(WalnutException.HeapFull.class);
             walnut.delete("log-0");

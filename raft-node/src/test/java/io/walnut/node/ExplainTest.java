@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.client.Record;
@@ -28,7 +29,7 @@ class ExplainTest {
                 walnut.createLog(log);
                 walnut.append(log, Record.of(new byte[1]));
             }
-            Members.await(
+            await(
                     "all disks are measured",
                     () -> view(walnut, members).answers().values().stream()
                             .allMatch(member -> member.disk()
@@ -41,7 +42,7 @@ class ExplainTest {
                     .contains("log 'newer' keeps the oldest");
 
             ClusterView before = view(walnut, members);
-            Members.await(
+            await(
                     "n1 may stop",
                     () -> Questions.canStop(before, view(walnut, members), List.of("n1"))
                             .ok());

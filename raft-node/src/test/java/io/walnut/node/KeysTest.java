@@ -3,6 +3,7 @@ package io.walnut.node;
 import static io.walnut.client.AppendCondition.idempotencyKey;
 import static io.walnut.client.AppendCondition.keyAbsent;
 import static io.walnut.client.AppendCondition.keyAt;
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -75,7 +76,7 @@ class KeysTest {
             ReadOptions there = ReadOptions.from(0).at(members.endpoint(n)).after(token);
             assertThat(walnut.get("locks", bytes("past"), there)).isEmpty();
             assertThat(walnut.get("locks", bytes("long"), there)).isPresent();
-            Members.await(
+            await(
                     "the key has expired",
                     () -> walnut.get("locks", bytes("short"), there).isEmpty());
         }

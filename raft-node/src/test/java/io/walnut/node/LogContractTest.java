@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -149,7 +150,7 @@ class LogContractTest {
         void retentionNeedsNoCall() throws InterruptedException {
             Log log = logWith("a", "b", "c");
             log.alter(LogSettings.UNCHANGED.withMaxRecords(1));
-            Members.await("old records go", () -> log.describe().startOffset() == 2);
+            await("old records go", () -> log.describe().startOffset() == 2);
         }
     }
 }

@@ -1,5 +1,7 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
+
 import io.walnut.node.raft.GroupDirectories;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.wal.logs.IndexMaintenance;
@@ -46,7 +48,7 @@ final class MemberIndexFiles {
      * appeared, but at the latest when the next one appears.
      */
     static void appendUntilInUse(Path data, Runnable append) throws InterruptedException {
-        Members.await("the node has written two index files", () -> {
+        await("the node has written two index files", () -> {
             append.run();
             return in(data).size() >= 2;
         });

@@ -1,6 +1,6 @@
 package io.walnut.node;
 
-import static org.assertj.core.api.Assertions.assertThat;
+import static io.walnut.testing.Await.await;
 
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
@@ -15,8 +15,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -96,14 +94,6 @@ public final class Members implements AutoCloseable {
         await(
                 "all running nodes are ready",
                 () -> running.values().stream().allMatch(node -> node.health().ready()));
-    }
-
-    static void await(String what, BooleanSupplier condition) throws InterruptedException {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime()).as("deadline for: " + what).isLessThan(deadline);
-            TimeUnit.MILLISECONDS.sleep(20);
-        }
     }
 
     void stop(int n) {

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -53,10 +54,10 @@ class MonitoringTest {
         client = cluster.client().build();
         client.createLog("log");
         client.append("log", RECORD);
-        Members.await(
+        await(
                 "all nodes have a snapshot",
                 () -> IntStream.rangeClosed(1, 3).allMatch(n -> cluster.value(n, "walnut_snapshot_size_bytes") > 0));
-        Members.await(
+        await(
                 "all nodes have measured the lag",
                 () -> IntStream.rangeClosed(1, 3)
                         .allMatch(n -> cluster.value(n, "walnut_cursor_measurement_age_seconds") >= 0));
@@ -110,7 +111,7 @@ class MonitoringTest {
     void theFiguresOfTheDiskAndOfTheSnapshotAreThoseOfTheFiles() throws Exception {
         assertThat(cluster.value(1, "walnut_disk_size_bytes"))
                 .isEqualTo((double) Files.getFileStore(directory).getTotalSpace());
-        Members.await("the snapshot ages", () -> cluster.value(1, "walnut_snapshot_age_seconds") > 1.5);
+        await("the snapshot ages", () -> cluster.value(1, "walnut_snapshot_age_seconds") > 1.5);
         double index = cluster.value(1, "walnut_raft_snapshot_index");
         try (Stream<Path> files = Files.walk(directory.resolve("n1"))) {
             long bytes = files.filter(file -> file.toString().matches(".*/snapshots/\\d+-" + (long) index + "/.+"))
@@ -125,7 +126,7 @@ class MonitoringTest {
         int leader = cluster.leader();
 
         for (String name : List.of("append", "append_entry", "wal_sync", "wal_append_queue")) {
-            Members.await(name + " has the same count in both forms", () -> {
+            await(name + " has the same count in both forms", () -> {
                 double count = cluster.value(leader, "walnut_" + name + "_seconds_count");
                 return count > 0 && count == cluster.value(leader, "walnut_" + name + "_duration_seconds_count");
             });
@@ -147,7 +148,7 @@ class MonitoringTest {
         try (Prometheus prometheus = new Prometheus(
                 own, IntStream.rangeClosed(1, 3).mapToObj(cluster::httpAddress).toList(), rules)) {
             prometheus.awaitReady();
-            Members.await("the alert fires", () -> !prometheus.query(firing).isEmpty());
+            await("the alert fires", () -> !prometheus.query(firing).isEmpty());
             assertThat(prometheus.get("alerts").findValuesAsText("description"))
                     .filteredOn(text -> text.contains("has not moved"))
                     .singleElement()
@@ -157,7 +158,7 @@ class MonitoringTest {
                     .containsExactly(2.0);
 
             client.commitCursor("orders", "stuck", 3);
-            Members.await("the alert ends", () -> prometheus.query(firing).isEmpty());
+            await("the alert ends", () -> prometheus.query(firing).isEmpty());
         }
     }
 
@@ -169,7 +170,7 @@ class MonitoringTest {
         try (Prometheus prometheus = new Prometheus(directory, targets)) {
             prometheus.awaitReady();
             for (String query : queries()) {
-                Members.await("data for " + query, () -> {
+                await("data for " + query, () -> {
                     client.append("log", RECORD);
                     return !prometheus.query(query).isEmpty();
                 });
@@ -187,7 +188,7 @@ class MonitoringTest {
                     "walnut_follower_lag_entries{member='n" + follower + "'} > 0",
                     "walnut_follower_answering{member='n" + follower + "'} == 0",
                     "walnut_follower_lag_entries{member!='n" + follower + "'} == 0")) {
-                Members.await(symptom, () -> !prometheus.query(symptom).isEmpty());
+                await(symptom, () -> !prometheus.query(symptom).isEmpty());
             }
             cluster.start(follower);
         }
@@ -198,7 +199,7 @@ class MonitoringTest {
     void aNewLeaderIsCountedAndRecorded() throws Exception {
         int old = cluster.leader();
         int other = old % 3 + 1;
-        Members.await("the first leader is counted", () -> cluster.value(other, "walnut_leader_changes_total") > 0);
+        await("the first leader is counted", () -> cluster.value(other, "walnut_leader_changes_total") > 0);
         double changes = cluster.value(other, "walnut_leader_changes_total");
         double term = cluster.value(other, "walnut_raft_term");
         Path file = directory.resolve("events.jfr");
@@ -206,8 +207,7 @@ class MonitoringTest {
         try (Recording recording = new Recording()) {
             recording.start();
             cluster.stop(old);
-            Members.await(
-                    "a new leader is counted", () -> cluster.value(other, "walnut_leader_changes_total") > changes);
+            await("a new leader is counted", () -> cluster.value(other, "walnut_leader_changes_total") > changes);
             for (int i = 0; i < 10; i++) {
                 client.append("log", RECORD);
             }

@@ -1,5 +1,7 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
+
 import io.walnut.client.Walnut;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
@@ -86,7 +88,7 @@ final class ObservedCluster implements AutoCloseable {
     /** All nodes must be running. */
     int leader() throws InterruptedException {
         int[] leader = {0};
-        Members.await("a node leads", () -> {
+        await("a node leads", () -> {
             leader[0] = IntStream.rangeClosed(1, 3)
                     .filter(n -> value(n, "walnut_is_leader") == 1)
                     .findFirst()

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.client.ClusterMembers;
@@ -31,7 +32,7 @@ class OrderlyStopTest {
                 members.start(n, members.config(n, "test", directory.resolve("n" + n)), watch);
             }
             members.awaitReady();
-            Members.await("n1 is ready", () -> first.health().ready());
+            await("n1 is ready", () -> first.health().ready());
             new ClusterMembers(walnut).transferLeader("n1");
             handedOverBy.clear();
 

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -56,7 +57,7 @@ final class Prometheus implements AutoCloseable {
     }
 
     void awaitReady() throws InterruptedException {
-        Members.await("Prometheus is ready; see " + output, () -> {
+        await("Prometheus is ready; see " + output, () -> {
             assertThat(process.isAlive())
                     .as(() -> "Prometheus runs: " + read(output))
                     .isTrue();

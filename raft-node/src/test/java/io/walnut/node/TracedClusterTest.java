@@ -17,6 +17,7 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.metrics.OtlpReceiver;
 import io.walnut.node.metrics.OtlpReceiver.Received;
+import io.walnut.testing.Await;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -156,9 +157,9 @@ class TracedClusterTest {
             recording.start();
             token = client.append("snapshots", RECORD).token();
             // The event follows the snapshot, so only a second one proves that the first has been recorded.
-            Members.await("a snapshot", () -> cluster.value(1, "walnut_raft_snapshot_index") >= token);
+            Await.await("a snapshot", () -> cluster.value(1, "walnut_raft_snapshot_index") >= token);
             long next = client.append("snapshots", RECORD).token();
-            Members.await("another snapshot", () -> cluster.value(1, "walnut_raft_snapshot_index") >= next);
+            Await.await("another snapshot", () -> cluster.value(1, "walnut_raft_snapshot_index") >= next);
             recording.dump(file);
         }
 
@@ -174,7 +175,7 @@ class TracedClusterTest {
 
     private Received await(String name, Predicate<Received> which) throws InterruptedException {
         Predicate<Received> wanted = which.and(span -> span.name().equals(name));
-        Members.await("a span " + name, () -> receiver.spans().stream().anyMatch(wanted));
+        Await.await("a span " + name, () -> receiver.spans().stream().anyMatch(wanted));
         return receiver.spans().stream().filter(wanted).findFirst().orElseThrow();
     }
 

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.client.Alarms;
@@ -99,16 +100,16 @@ class WrongClockTest {
             var _ = walnut.createLog("short", LogSettings.KEEP_ALL.withMaxRecords(1));
             var _ = walnut.append("short", Record.of(new byte[1]), Record.of(new byte[1]));
             behind = YEAR;
-            Members.await("the alarm", () -> hasFutureTime(alarms));
-            Members.await("retention by count", () -> walnut.describe("short").startOffset() == 1);
+            await("the alarm", () -> hasFutureTime(alarms));
+            await("retention by count", () -> walnut.describe("short").startOffset() == 1);
             assertThat(append(walnut)).isAfter(followersTime().plusSeconds(86_400));
 
             supportedVersion = 3;
-            Members.await("the alarm has ended", () -> !hasFutureTime(alarms));
+            await("the alarm has ended", () -> !hasFutureTime(alarms));
             assertThat(append(walnut)).isBefore(followersTime().plusSeconds(10));
             assertThat(walnut.offsetAt("log", followersTime().plusSeconds(10))).isEqualTo(3);
             var _ = walnut.alter("log", LogSettings.KEEP_ALL.withMaxAge(Duration.ofMillis(1)));
-            Members.await("retention by age", () -> walnut.describe("log").startOffset() == 3);
+            await("retention by age", () -> walnut.describe("log").startOffset() == 3);
         }
     }
 

@@ -1,5 +1,6 @@
 package io.walnut.wal;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.wal.io.FaultyStorage;
@@ -68,7 +69,7 @@ class CheckpointVersusChangesTest {
     private FutureTask<Checkpoint> heldCheckpoint(Wal wal) {
         var checkpoint = new FutureTask<>(() -> wal.checkpoint(Path.of("/checkpoint")));
         Thread.ofPlatform().daemon().start(checkpoint);
-        Logs.await("the checkpoint links", linking::get);
+        await("the checkpoint links", linking::get);
         return checkpoint;
     }
 
@@ -84,7 +85,7 @@ class CheckpointVersusChangesTest {
             });
             Thread.ofPlatform().daemon().start(use);
             try {
-                Logs.await("the log was used", use::isDone);
+                await("the log was used", use::isDone);
             } finally {
                 gate.release();
             }
@@ -104,9 +105,7 @@ class CheckpointVersusChangesTest {
                 return true;
             });
             Thread changer = Thread.ofPlatform().daemon().start(changed);
-            Logs.await(
-                    "the change waits or is done",
-                    () -> changed.isDone() || changer.getState() == Thread.State.WAITING);
+            await("the change waits or is done", () -> changed.isDone() || changer.getState() == Thread.State.WAITING);
             gate.release();
 
             assertThat(changed.get()).isTrue();

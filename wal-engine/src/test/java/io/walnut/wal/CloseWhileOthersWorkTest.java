@@ -3,6 +3,7 @@ package io.walnut.wal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.testing.Await;
 import io.walnut.wal.internal.format.CleanMarker;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.io.FaultyStorage.Kind;
@@ -48,7 +49,7 @@ class CloseWhileOthersWorkTest {
                         && Thread.currentThread().getName().equals("wal-background")) {
                     held.set(true);
                     listing.countDown();
-                    Logs.await(
+                    Await.await(
                             "the close waits or has returned",
                             () -> listedWhenClosed.isDone() || (closer.isDone() && awaitsAnExecutor(closer.join())));
                     listed.set(true);

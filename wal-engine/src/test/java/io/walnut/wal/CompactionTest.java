@@ -1,5 +1,6 @@
 package io.walnut.wal;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -199,8 +200,7 @@ class CompactionTest {
                     record -> {
                         if (Files.exists(directory.resolve(FileNames.COMPACTED)) && !scrubbed.getAndSet(true)) {
                             try (Scrub scrub = wal.scrub(1L << 40, findings::add)) {
-                                Logs.await(
-                                        "a pass is done", () -> scrub.coverage().passes() > 0);
+                                await("a pass is done", () -> scrub.coverage().passes() > 0);
                             } catch (WalException e) {
                                 throw new AssertionError(e);
                             }
@@ -523,7 +523,7 @@ class CompactionTest {
                 thrown.add(e);
             }
         });
-        Logs.await("the log is closed", () -> isClosed(wal));
+        await("the log is closed", () -> isClosed(wal));
         goOn.countDown();
         compacts.join();
         closes.join();

@@ -1,5 +1,6 @@
 package io.walnut.wal;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Named.named;
@@ -55,7 +56,7 @@ class ConcurrentChangesTest {
         }
 
         void waits() {
-            Logs.await("the thread waits", () -> WAITING.contains(thread.getState()));
+            await("the thread waits", () -> WAITING.contains(thread.getState()));
         }
 
         void ends() throws Exception {
@@ -116,7 +117,7 @@ class ConcurrentChangesTest {
         wal.append(Logs.batch("0"));
         storage.held = true;
         Task leader = Task.of(wal, log -> log.append(Logs.batch("1")));
-        Logs.await("1 has its LSN", () -> wal.endLsn() == 2);
+        await("1 has its LSN", () -> wal.endLsn() == 2);
         leader.waits();
         wal.enqueue(Logs.batch("2"));
         Task truncation = Task.of(wal, log -> log.truncateAfter(0));
@@ -221,7 +222,7 @@ class ConcurrentChangesTest {
                 }
             });
         }
-        Logs.await("some records are durable", () -> wal.durableLsn() > 100);
+        await("some records are durable", () -> wal.durableLsn() > 100);
         return producers;
     }
 

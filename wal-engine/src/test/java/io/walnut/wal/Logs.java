@@ -4,7 +4,6 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BooleanSupplier;
 
 /** Shared by tests: options for a small log that works in the caller's thread, and its records as text. */
 public final class Logs {
@@ -19,17 +18,6 @@ public final class Logs {
 
     public static WalOptions threads() {
         return WalOptions.defaults().withSizes(SEGMENT_BYTES, 12 << 10, 64 << 10);
-    }
-
-    /** Waits with a deadline. */
-    public static void await(String what, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + 20_000_000_000L;
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() > deadline) {
-                throw new AssertionError("waited in vain until " + what);
-            }
-            Thread.onSpinWait();
-        }
     }
 
     public static Batch batch(String... payloads) {

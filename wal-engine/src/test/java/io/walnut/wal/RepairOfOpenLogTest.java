@@ -1,5 +1,6 @@
 package io.walnut.wal;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -119,7 +120,7 @@ class RepairOfOpenLogTest {
             FaultyStorage copies = copies();
             damageFile(FIRST, 3 * BLOCK + 50);
             try (Scrub scrub = wal.scrub(1L << 40, findings::add)) {
-                Logs.await("it is found", () -> scrub.coverage().findings() > 0);
+                await("it is found", () -> scrub.coverage().findings() > 0);
             }
             assertThatThrownBy(() -> wal.read(2)).isInstanceOf(WalCorruptException.class);
             ScrubFinding finding = findings.getFirst();
@@ -132,7 +133,7 @@ class RepairOfOpenLogTest {
                     .doesNotContain(FIRST);
             findings.clear();
             try (Scrub scrub = wal.scrub(1L << 40, findings::add)) {
-                Logs.await("all is seen", () -> scrub.coverage().passes() > 0);
+                await("all is seen", () -> scrub.coverage().passes() > 0);
             }
             assertThat(findings).isEmpty();
             append(wal);

@@ -1,5 +1,6 @@
 package io.walnut.wal;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -47,12 +48,12 @@ class ScrubTest {
             }
             wal.roll();
             long before = scrub.coverage().passes();
-            Logs.await("a pass has seen all", () -> scrub.coverage().passes() > before + 1);
+            await("a pass has seen all", () -> scrub.coverage().passes() > before + 1);
             ScrubCoverage coverage = scrub.coverage();
             assertThat(coverage.segments()).isPositive();
             assertThat(coverage.bytes()).isGreaterThan(30 * 3000);
             assertThat(coverage.nanosOfLastPass()).isPositive();
-            Logs.await("a pass comes to the end", () -> scrub.coverage().passLsn() == wal.endLsn());
+            await("a pass comes to the end", () -> scrub.coverage().passLsn() == wal.endLsn());
         }
         assertThat(findings).isEmpty();
     }
@@ -70,7 +71,7 @@ class ScrubTest {
             int at = position < 0 ? bytes.length + position : position;
             storage.open(SEALED, true).write(ByteBuffer.wrap(new byte[] {(byte) (bytes[at] ^ 1)}), at);
             try (Scrub scrub = wal.scrub(QUICK, findings::add)) {
-                Logs.await("a pass is done", () -> scrub.coverage().passes() > 0);
+                await("a pass is done", () -> scrub.coverage().passes() > 0);
                 assertThat(scrub.coverage().findings()).isPositive();
             }
         }
@@ -94,7 +95,7 @@ class ScrubTest {
         List<ScrubFinding> findings = new CopyOnWriteArrayList<>();
         try (Wal wal = Wal.open(FaultyStorage.of(files), Logs.inline().withObserver(broken));
                 Scrub scrub = wal.scrub(QUICK, findings::add)) {
-            Logs.await("a pass is done", () -> scrub.coverage().passes() > 0);
+            await("a pass is done", () -> scrub.coverage().passes() > 0);
         }
         assertThat(findings).isNotEmpty();
     }
@@ -107,7 +108,7 @@ class ScrubTest {
                 Scrub scrub = wal.scrub(QUICK, _ -> {
                     throw new NoClassDefFoundError("planted");
                 })) {
-            Logs.await("a pass is done", () -> scrub.coverage().passes() > 0);
+            await("a pass is done", () -> scrub.coverage().passes() > 0);
             assertThat(scrub.coverage().findings()).isPositive();
         }
     }
@@ -123,7 +124,7 @@ class ScrubTest {
         });
         try (Wal wal = Wal.open(FaultyStorage.of(sealed().contents()), options);
                 Scrub scrub = wal.scrub(QUICK, _ -> {})) {
-            Logs.await("a pass is done", () -> scrub.coverage().passes() > 0);
+            await("a pass is done", () -> scrub.coverage().passes() > 0);
         }
         assertThat(planted).isTrue();
     }
@@ -133,7 +134,7 @@ class ScrubTest {
         List<ScrubFinding> findings = new CopyOnWriteArrayList<>();
         try (Wal wal = Wal.open(new Unreadable(FaultyStorage.of(sealed().contents()), 2 * BLOCK), Logs.inline());
                 Scrub scrub = wal.scrub(QUICK, findings::add)) {
-            Logs.await("a pass is done", () -> scrub.coverage().passes() > 0);
+            await("a pass is done", () -> scrub.coverage().passes() > 0);
         }
         assertThat(findings).isNotEmpty().allMatch(finding -> finding.unreadable() && finding.fromLsn() <= 1);
     }
@@ -147,7 +148,7 @@ class ScrubTest {
             wal.roll();
             Files.write(directory.resolve(SEALED), new byte[] {1});
             try (Scrub scrub = wal.scrub(QUICK, findings::add)) {
-                Logs.await("a pass is done", () -> scrub.coverage().passes() > 0);
+                await("a pass is done", () -> scrub.coverage().passes() > 0);
             }
             assertThat(wal.append(Logs.batch("2"))).isEqualTo(2);
         }
@@ -167,11 +168,11 @@ class ScrubTest {
                     }
                 });
         try (Wal wal = Wal.open(storage, options)) {
-            Logs.await("a pass is done", () -> wal.stats().scrub().passes() > 0);
+            await("a pass is done", () -> wal.stats().scrub().passes() > 0);
             assertThat(corrupt).isEmpty();
             assertThat(wal.stats().scrub().bytes()).isGreaterThan(RECORDS * BLOCK);
             storage.open(SEALED, true).write(ByteBuffer.wrap(new byte[] {7}), 2 * BLOCK + 60);
-            Logs.await("it is found", () -> wal.stats().scrub().findings() > 0);
+            await("it is found", () -> wal.stats().scrub().findings() > 0);
             assertThat(corrupt).contains(new LsnRange(1, 2));
         }
     }
@@ -181,8 +182,8 @@ class ScrubTest {
         WalOptions options = Logs.threads().withScrubbing(Scrubbing.every(Duration.ofDays(1), QUICK));
         try (Wal wal = Wal.open(FaultyStorage.of(sealed().contents()), options);
                 Scrub other = wal.scrub(QUICK, finding -> {})) {
-            Logs.await("another one has passed often", () -> other.coverage().passes() > 3);
-            Logs.await("the first pass is done", () -> wal.stats().scrub().passes() == 1);
+            await("another one has passed often", () -> other.coverage().passes() > 3);
+            await("the first pass is done", () -> wal.stats().scrub().passes() == 1);
         }
     }
 
@@ -200,7 +201,7 @@ class ScrubTest {
         wal.append(Logs.batch("0" + "x".repeat(6000)));
         wal.roll();
         Scrub scrub = wal.scrub(1, finding -> {}); // it would take hours
-        Logs.await("it has begun", () -> scrub.coverage().bytes() > 0);
+        await("it has begun", () -> scrub.coverage().bytes() > 0);
         wal.close();
         try (Wal again = Wal.open(directory, Logs.threads())) {
             assertThat(again.endLsn()).isEqualTo(1);

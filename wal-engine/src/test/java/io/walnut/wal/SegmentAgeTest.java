@@ -1,5 +1,6 @@
 package io.walnut.wal;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.wal.io.FaultyStorage;
@@ -36,7 +37,7 @@ class SegmentAgeTest {
             for (int i = 1; i <= 2; i++) {
                 wal.append(Logs.batch("r" + i));
                 int sealed = i;
-                Logs.await("the segment is sealed", () -> wal.stats().sealedSegments() == sealed);
+                await("the segment is sealed", () -> wal.stats().sealedSegments() == sealed);
                 assertThat(wal.stats().segments()).isEqualTo(i);
             }
             assertThat(Logs.contents(wal)).containsExactly("r1", "r2");

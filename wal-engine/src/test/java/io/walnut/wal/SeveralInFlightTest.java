@@ -1,5 +1,6 @@
 package io.walnut.wal;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -88,9 +89,9 @@ class SeveralInFlightTest {
         wal.append(Logs.batch("0"));
         CompletableFuture<Void> gate = storage.hold(1);
         appends.add(append(wal, "1"));
-        Logs.await("1 is under way", () -> storage.writes.get() == 2);
+        await("1 is under way", () -> storage.writes.get() == 2);
         appends.add(append(wal, "2"));
-        Logs.await("2 is on the disk", () -> wal.stats().writes() == 2);
+        await("2 is on the disk", () -> wal.stats().writes() == 2);
         return gate;
     }
 
@@ -128,10 +129,10 @@ class SeveralInFlightTest {
         wal.append(Logs.batch("0"));
         CompletableFuture<Void> gate = storage.hold(1);
         appends.add(append(wal, "1"));
-        Logs.await("1 is under way", () -> storage.writes.get() == 2);
+        await("1 is under way", () -> storage.writes.get() == 2);
         clockReads.set(0); // it is still young at the first check
         appends.add(append(wal, "2"));
-        Logs.await("2 is on the disk", () -> wal.stats().writes() == 2);
+        await("2 is on the disk", () -> wal.stats().writes() == 2);
         gate.complete(null);
         for (CompletableFuture<Long> append : appends) {
             append.get(20, TimeUnit.SECONDS);
@@ -190,12 +191,12 @@ class SeveralInFlightTest {
         wal.append(Logs.batch(large));
         CompletableFuture<Void> gate = storage.hold(1);
         CompletableFuture<Long> last = append(wal, large);
-        Logs.await("the last that has room is under way", () -> storage.writes.get() == 2);
+        await("the last that has room is under way", () -> storage.writes.get() == 2);
         CompletableFuture<Long> next = new CompletableFuture<>();
         Thread appender = startAppend(wal, large, next);
-        Logs.await("the next has its LSN", () -> wal.endLsn() == 3);
+        await("the next has its LSN", () -> wal.endLsn() == 3);
         // An appender parks on its group only after it has written all that it may.
-        Logs.await("the next waits for its group", () -> isParkedOnGroup(appender) || storage.writes.get() > 2);
+        await("the next waits for its group", () -> isParkedOnGroup(appender) || storage.writes.get() > 2);
         assertThat(storage.writes.get()).isEqualTo(2);
 
         gate.complete(null);

@@ -1,5 +1,6 @@
 package io.walnut.wal;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -59,7 +60,7 @@ class TailOfPoisonedLogTest {
             }
         });
         Thread waiting = waiter.get();
-        Logs.await("it waits", () -> waiting.getState() == Thread.State.TIMED_WAITING);
+        await("it waits", () -> waiting.getState() == Thread.State.TIMED_WAITING);
         poison();
         waits.get(20, TimeUnit.SECONDS);
     }

@@ -1,5 +1,6 @@
 package io.walnut.wal;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -85,14 +86,14 @@ class WalFullDiskTest {
     void theSyncThreadTriesAgain() throws Exception {
         try (Wal wal = Wal.open(storage, Logs.threads())) {
             append(wal);
-            Logs.await(
+            await(
                     "the next segment is prepared",
                     () -> storage.trace().toString().contains("SYNC 00000000000000000001.seg"));
             fill();
             appendUntilFull(wal);
 
             storage.refuse((_, _, _) -> {});
-            Logs.await("a segment is sealed", () -> wal.stats().sealedSegments() > 0);
+            await("a segment is sealed", () -> wal.stats().sealedSegments() > 0);
             append(wal);
         }
         assertThatAReopenFindsThem();

@@ -1,5 +1,6 @@
 package io.walnut.wal;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -97,7 +98,7 @@ class WalListenerTest {
             for (int i = 0; i < 3; i++) {
                 wal.enqueue(Logs.batch("r" + i));
                 long lsn = i;
-                Logs.await("the log's own thread has synced", () -> wal.durableLsn() > lsn);
+                await("the log's own thread has synced", () -> wal.durableLsn() > lsn);
             }
             assertThat(reported.await(20, TimeUnit.SECONDS)).isTrue();
             assertThat(wal.append(Logs.batch("more"))).isEqualTo(3);
@@ -198,7 +199,7 @@ class WalListenerTest {
         } catch (WalException e) {
             // It is poisoned.
         }
-        Logs.await("it was opened again", () -> reopened.get() != null);
+        await("it was opened again", () -> reopened.get() != null);
         Thread old = Objects.requireNonNull(background.get());
         old.join(10_000);
         assertThat(old.isAlive()).isFalse();

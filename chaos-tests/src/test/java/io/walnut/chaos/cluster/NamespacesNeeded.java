@@ -1,6 +1,6 @@
 package io.walnut.chaos.cluster;
 
-import io.walnut.chaos.Prerequisites;
+import io.walnut.testing.Prerequisites;
 import java.util.Optional;
 
 /** For tests that need networks and disks of their own. */

@@ -1,8 +1,8 @@
 package io.walnut.chaos.container;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.chaos.cluster.Commands;
 import java.io.IOException;
 import java.time.Duration;
@@ -33,7 +33,7 @@ class ConfinedContainerTest {
                 "--env=WALNUT_TLS_ALLOW_PLAINTEXT=true",
                 DockerEngine.IMAGE);
         try {
-            Await.until(
+            await(
                     "the container is healthy",
                     Duration.ofMinutes(2),
                     () -> Commands.run("docker", "inspect", "--format={{.State.Health.Status}}", id)

@@ -1,6 +1,6 @@
 package io.walnut.chaos.container;
 
-import io.walnut.chaos.Prerequisites;
+import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,9 +1,10 @@
 package io.walnut.chaos.container;
 
+import static io.walnut.testing.Await.await;
+import static io.walnut.testing.Await.awaitPresent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.walnut.chaos.Await;
 import io.walnut.chaos.container.DockerCluster.Peers;
 import io.walnut.client.Appender;
 import io.walnut.client.LogReader;
@@ -79,7 +80,7 @@ class ThreeContainersTest {
                 cluster.start(moved);
                 String all =
                         IntStream.rangeClosed(1, 2000).mapToObj(i -> i + "\n").collect(Collectors.joining());
-                Await.until(
+                await(
                         moved + " has all at its new address",
                         DEADLINE,
                         () -> cluster.isReady(moved)
@@ -138,7 +139,7 @@ class ThreeContainersTest {
 
     /** The node that leads, in its own words: one that is cut off or gone is not asked by the others' memory. */
     private static String leader(DockerCluster cluster, Walnut walnut) throws Exception {
-        return Await.present(
+        return awaitPresent(
                 "a node that leads",
                 DEADLINE,
                 () -> cluster.nodes().stream()

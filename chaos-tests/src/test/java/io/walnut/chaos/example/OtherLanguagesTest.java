@@ -1,16 +1,16 @@
 package io.walnut.chaos.example;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
-import io.walnut.chaos.Prerequisites;
 import io.walnut.chaos.cluster.network.Network;
 import io.walnut.chaos.sim.SimCluster;
 import io.walnut.chaos.sim.WalnutCluster;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -77,7 +77,7 @@ class OtherLanguagesTest {
         cluster.cutOneWay(leader, Network.CLIENTS);
         feed(writers, 10, 20);
         for (String log : LANGUAGES) {
-            Await.until(
+            await(
                     "line 10 in " + log,
                     () -> cluster.client().describe(log, follower).endOffset() > 10);
         }
@@ -156,7 +156,7 @@ class OtherLanguagesTest {
         try (Walnut walnut = Walnut.connect(endpoint)) {
             for (Example reader : readers) {
                 reader.awaitLines(offset);
-                Await.until(
+                await(
                         "the cursor of " + reader.language(),
                         () -> walnut.cursor(reader.language(), "printer").orElse(0) >= offset);
             }
@@ -177,7 +177,7 @@ class OtherLanguagesTest {
         }
 
         void awaitLines(int count) throws Exception {
-            Await.until(count + " lines from " + language, () -> !process.isAlive() || lines().size() >= count);
+            await(count + " lines from " + language, () -> !process.isAlive() || lines().size() >= count);
             assertThat(process.isAlive()).as("%s runs: %s", language, lines()).isTrue();
         }
 

@@ -3,7 +3,7 @@ package io.walnut.chaos.example;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Prerequisites;
+import io.walnut.testing.Prerequisites;
 import java.io.File;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

@@ -1,8 +1,8 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.client.LogInfo;
 import io.walnut.client.Record;
@@ -246,9 +246,7 @@ class BadInputTest {
         }
         Program program = Program.start(with("append", "interrupted", file.toString()));
         program.stdin().close();
-        Await.until(
-                "the first acknowledgement",
-                () -> walnut.describe("interrupted").endOffset() > 0);
+        await("the first acknowledgement", () -> walnut.describe("interrupted").endOffset() > 0);
 
         program.interrupt();
 

@@ -1,11 +1,11 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.ClusterMembers;
@@ -88,12 +88,12 @@ class ChangingMembersTest {
             if (grows) {
                 start(id);
                 voters.add(id);
-                Await.until("its start", LIMIT, () -> status(id).isPresent());
+                await("its start", LIMIT, () -> status(id).isPresent());
             }
             String victim = random.nextBoolean() ? id : leader();
             FutureTask<?> complete = new FutureTask<>(() -> {
-                Await.until("the order", LIMIT, () -> accepts(grows, id));
-                Await.until("the change", LIMIT, () -> !grows || noneIsUnderWay());
+                await("the order", LIMIT, () -> accepts(grows, id));
+                await("the change", LIMIT, () -> !grows || noneIsUnderWay());
                 return id;
             });
             Thread.startVirtualThread(complete);
@@ -126,7 +126,7 @@ class ChangingMembersTest {
             cluster.kill(killed);
             start(wiped);
 
-            Await.until(
+            await(
                     "its abstention",
                     LIMIT,
                     () -> status(wiped)
@@ -163,7 +163,7 @@ class ChangingMembersTest {
     }
 
     private void awaitVoters() throws Exception {
-        Await.until(
+        await(
                 "the voters " + voters,
                 LIMIT,
                 () -> noneIsUnderWay()

@@ -1,10 +1,9 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
-import io.walnut.chaos.Prerequisites;
 import io.walnut.chaos.cluster.Clocks;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.Cluster.Node;
@@ -16,6 +15,7 @@ import io.walnut.client.Alarms;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
+import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -56,7 +56,7 @@ class ClockTest {
 
                 Node wrong = cluster.nodes().getLast();
                 cluster.ability(Clocks.class).orElseThrow().set(wrong, DAY.negated(), 0);
-                Await.until(
+                await(
                         "an alarm for the one wrong clock",
                         () -> new Alarms(walnut.admin())
                                 .list().stream()
@@ -66,8 +66,8 @@ class ClockTest {
 
                 setAll(cluster, DAY.negated(), 0);
                 append(walnut);
-                Await.until("all nodes to look at their clocks", () -> allSeen(cluster));
-                Await.until(
+                await("all nodes to look at their clocks", () -> allSeen(cluster));
+                await(
                         "the cluster's time to go back to that of all clocks",
                         () -> ahead(walnut).plus(DAY).abs().compareTo(NEAR) < 0);
                 Node first = cluster.nodes().getFirst();
@@ -79,7 +79,7 @@ class ClockTest {
                         .isBetween(DAY.plus(NEAR).negated(), DAY.minus(NEAR).negated());
 
                 setAll(cluster, Duration.ZERO, 1_000_000_000); // a thousand seconds a second
-                Await.until("clocks to be ahead", () -> ahead(walnut).compareTo(NEAR) > 0);
+                await("clocks to be ahead", () -> ahead(walnut).compareTo(NEAR) > 0);
                 setAll(cluster, DAY, 0);
                 assertThat(ahead(walnut)).isBetween(DAY.minus(NEAR), DAY.plus(NEAR));
                 append(walnut);

@@ -1,9 +1,9 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Gap;
@@ -66,7 +66,7 @@ class DamagedLeaderTest {
             flipByte(leader);
             cluster.start(follower.id());
             walnut.append(LOG, Record.of("meanwhile".getBytes(StandardCharsets.UTF_8)));
-            Await.until(
+            await(
                     "the leader repairs the record",
                     () -> Files.readString(leader.outputFile())
                             .lines()

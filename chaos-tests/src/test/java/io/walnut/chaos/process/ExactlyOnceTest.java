@@ -1,9 +1,9 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.client.CursorLease;
 import io.walnut.client.CursorMove;
@@ -64,7 +64,7 @@ class ExactlyOnceTest {
                     String leader = walnut.status().leaderId();
                     if (!leader.isEmpty()) {
                         cluster.kill(leader);
-                        Await.until(
+                        await(
                                 "another node leads",
                                 Duration.ofMinutes(2),
                                 () -> !List.of("", leader)
@@ -74,7 +74,7 @@ class ExactlyOnceTest {
                     }
                     invoices = walnut.describe("invoices").endOffset();
                 }
-                Await.until(
+                await(
                         "all invoices are written",
                         Duration.ofMinutes(2),
                         () -> defect.get() != null

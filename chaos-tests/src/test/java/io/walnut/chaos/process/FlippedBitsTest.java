@@ -1,9 +1,9 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.cluster.ClusterStorage;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
@@ -138,7 +138,7 @@ class FlippedBitsTest {
         // Begins before the repair. A node that cannot give good bytes sends the reader elsewhere, or has it retry.
         assertThat(LogContent.of(walnut, LOG)).isEqualTo(records);
         cluster.awaitReady(LIMIT);
-        Await.until(
+        await(
                 "a scrub that finds nothing",
                 LIMIT,
                 () -> new ClusterStorage(walnut, "", LIMIT)

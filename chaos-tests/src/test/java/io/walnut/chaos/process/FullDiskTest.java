@@ -1,8 +1,8 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Alarms;
@@ -128,7 +128,7 @@ class FullDiskTest {
         append(LINES, 0);
         String full = LogContent.leader(walnut);
         Path ballast = disk(full).fill(1 << 20);
-        Await.until(full + " says that it is full", () -> saysFull(full));
+        await(full + " says that it is full", () -> saysFull(full));
 
         append(LINES, 0);
         append(LARGE_LINES, LARGE_LINE);
@@ -138,7 +138,7 @@ class FullDiskTest {
         assertThat(output(full)).contains("storage=full", "free or add space");
 
         Files.delete(ballast);
-        Await.until(full + " says that it has free space", () -> !saysFull(full));
+        await(full + " says that it has free space", () -> !saysFull(full));
         append(LINES, 0);
         assertEverywhere();
     }
@@ -168,11 +168,11 @@ class FullDiskTest {
                 assertThat(next(tail)).isEqualTo(line);
             }
 
-            Await.until(
+            await(
                     full.id() + " says that it is behind",
                     () -> walnut.status(full.endpoint()).notReady().contains("has not applied what was committed"));
             Files.delete(ballast);
-            Await.until(
+            await(
                     full.id() + " is ready again",
                     () -> walnut.status(full.endpoint()).notReady().isEmpty());
         }
@@ -207,11 +207,11 @@ class FullDiskTest {
         var ballast = new ArrayList<Path>();
         for (String node : nodes) {
             ballast.add(disk(node).fill(1 << 20));
-            Await.until(node + " says that it is full", () -> saysFull(node));
+            await(node + " says that it is full", () -> saysFull(node));
         }
         appendUntilRefused();
         electAnew(nodes);
-        Await.until(
+        await(
                 "an alarm for each full disk",
                 () -> new Alarms(walnut.admin())
                         .list().stream()
@@ -229,7 +229,7 @@ class FullDiskTest {
                 .says("no line is acknowledged", "no other line of this run is in the log")
                 .says("full", "free or add space", "trim or remove logs");
         create.await(LIMIT).expect(4).says("full");
-        Await.until("a leader", () -> !walnut.status().leaderId().isEmpty());
+        await("a leader", () -> !walnut.status().leaderId().isEmpty());
         assertThat(walnut.createLogIfAbsent(LOG).endOffset()).isEqualTo(appended.size());
         walnut.commitCursor(LOG, "reader", 1);
         walnut.removeCursor(LOG, "reader");
@@ -254,12 +254,12 @@ class FullDiskTest {
         }
         for (NodeLayout node : cluster.nodes()) {
             disk(node.id()).fill(1 << 20);
-            Await.until(node.id() + " says that it is full", () -> saysFull(node.id()));
+            await(node.id() + " says that it is full", () -> saysFull(node.id()));
         }
 
         program("trim", CONSUMED, "" + LARGE_LINES).expect(0);
         for (NodeLayout node : cluster.nodes()) {
-            Await.until(node.id() + " says that it has free space", () -> !saysFull(node.id()));
+            await(node.id() + " says that it has free space", () -> !saysFull(node.id()));
         }
         append(LINES, 0);
         assertEverywhere();
@@ -275,7 +275,7 @@ class FullDiskTest {
             cluster.signal(follower, "STOP");
         }
         String leader = cluster.node(before).endpoint();
-        Await.until(before + " gives up", () -> !walnut.status(leader).role().equals("leader"));
+        await(before + " gives up", () -> !walnut.status(leader).role().equals("leader"));
         for (String follower : followers) {
             cluster.signal(follower, "CONT");
         }
@@ -294,7 +294,7 @@ class FullDiskTest {
         } catch (WalnutException e) {
             System.out.println("as it should be: " + e.getMessage());
         }
-        Await.until("appends are refused", LIMIT, () -> {
+        await("appends are refused", LIMIT, () -> {
             try (Walnut asking = Walnut.builder()
                     .endpoints(cluster.endpoints())
                     .deadline(Duration.ofSeconds(2))

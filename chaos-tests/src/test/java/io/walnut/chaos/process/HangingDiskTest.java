@@ -1,8 +1,8 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.ClusterStatus;
@@ -129,7 +129,7 @@ class HangingDiskTest {
         assertThat(next)
                 .as("who leads while the disk of " + sick.id() + " hangs")
                 .isNotEmpty();
-        Await.until(
+        await(
                 "the hang is noticed",
                 () -> walnut.status(sick.endpoint()).notReady().contains("does not answer"));
         HttpResponse<String> ready = probe(sick, "/readyz");
@@ -138,7 +138,7 @@ class HangingDiskTest {
         assertThat(probe(sick, "/livez").statusCode()).isEqualTo(200);
         assertThat(probe(sick, "/metrics").body()).contains("walnut_storage_slow 1.0", "walnut_ready 0.0");
         assertThat(walnut.status(sick.endpoint()).storageSlow()).isTrue();
-        Await.until(
+        await(
                 "the alarm at another node",
                 () -> probe(cluster.node(next), "/readyz?verbose")
                                 .body()
@@ -149,7 +149,7 @@ class HangingDiskTest {
         append(100);
         assertThat(LogContent.at(walnut, sick, LOG, appended.size())).isEqualTo(appended);
         assertThat(leaderOtherThan(sick.id())).as("who leads since").isEqualTo(next);
-        Await.until(
+        await(
                 sick.id() + " is ready again",
                 () -> walnut.status(sick.endpoint()).notReady().isEmpty());
         assertThat(LogContent.of(walnut, LOG)).isEqualTo(appended);

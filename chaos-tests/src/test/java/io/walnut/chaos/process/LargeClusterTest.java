@@ -1,9 +1,9 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.LogAppend;
@@ -87,7 +87,7 @@ class LargeClusterTest {
             }
             assertThat(segmentBytes(cluster)).isGreaterThan(500_000_000);
             walnut.alter("events", LogSettings.UNCHANGED.withMaxRecords(1));
-            Await.until("old segments are deleted", () -> segmentBytes(cluster) < 200_000_000);
+            await("old segments are deleted", () -> segmentBytes(cluster) < 200_000_000);
             assertThat(walnut.read("events", 199).next()).isNotNull();
         }
     }

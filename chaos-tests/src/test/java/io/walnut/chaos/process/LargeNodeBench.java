@@ -2,6 +2,7 @@ package io.walnut.chaos.process;
 
 import static io.walnut.chaos.process.BackupUnderLoadTest.run;
 import static io.walnut.chaos.process.BackupUnderLoadTest.started;
+import static io.walnut.testing.Await.await;
 import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.DELETE_ON_CLOSE;
 import static java.nio.file.StandardOpenOption.WRITE;
@@ -9,7 +10,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.io.MoreFiles;
 import com.google.errorprone.annotations.FormatMethod;
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.ClusterMembers;
@@ -154,7 +154,7 @@ class LargeNodeBench {
             ClusterMembers members = new ClusterMembers(walnut);
             double seconds = seconds(() -> {
                 members.add(ClusterMembers.Node.parse(BackupUnderLoadTest.peer(node)));
-                Await.until(id + " votes", LIMIT, () -> {
+                await(id + " votes", LIMIT, () -> {
                     Thread.sleep(200);
                     return members.list().stream().noneMatch(ClusterMembers.Member::isUnderWay);
                 });

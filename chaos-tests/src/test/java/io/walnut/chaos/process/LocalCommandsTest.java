@@ -1,9 +1,9 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Record;
@@ -132,7 +132,7 @@ class LocalCommandsTest {
         try {
             Program first = Program.start(arguments);
             first.stdin().close();
-            Await.until("the first is at work", () -> Files.exists(cluster.resolve("n1/walnut.yaml")));
+            await("the first is at work", () -> Files.exists(cluster.resolve("n1/walnut.yaml")));
             first.signal("STOP"); // or it could finish before the second has started
             try {
                 Program.run(arguments).expect(1).says("another 'walnut up' is running in " + cluster);

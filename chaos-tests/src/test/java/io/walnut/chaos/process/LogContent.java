@@ -1,6 +1,7 @@
 package io.walnut.chaos.process;
 
-import io.walnut.chaos.Await;
+import static io.walnut.testing.Await.awaitPresent;
+
 import io.walnut.cli.cluster.ClusterHash;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
@@ -35,7 +36,7 @@ final class LogContent {
 
     /** Waits until there is a leader, and returns its id. */
     static String leader(Walnut walnut) throws Exception {
-        return Await.present(
+        return awaitPresent(
                 "a leader",
                 DEADLINE,
                 () -> Optional.of(walnut.status().leaderId()).filter(id -> !id.isEmpty()));
@@ -43,7 +44,7 @@ final class LogContent {
 
     /** Waits until every member has a hash of its records, and fails if they differ. */
     static String commonHash(Walnut walnut) throws Exception {
-        ClusterHash hash = Await.present(
+        ClusterHash hash = awaitPresent(
                 "a hash of each member",
                 Duration.ofMinutes(3),
                 () -> Optional.of(ClusterHash.of(walnut))

@@ -1,8 +1,8 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Walnut;
@@ -61,7 +61,7 @@ class NoQuorumTest {
         OutputStream lines = program.stdin();
         lines.write("acknowledged\n".getBytes(StandardCharsets.UTF_8));
         lines.flush();
-        Await.until("the first line", () -> walnut.describe(LOG).endOffset() == 1);
+        await("the first line", () -> walnut.describe(LOG).endOffset() == 1);
         String leader = LogContent.leader(walnut);
         for (NodeLayout node : cluster.nodes()) {
             if (!node.id().equals(leader)) {
@@ -77,7 +77,7 @@ class NoQuorumTest {
                 .says("the first line is acknowledged in log 'quorum', up to offset 0")
                 .says("the outcome of the next line is unknown", "outcome unknown after 6 s");
         assertThat(Duration.ofNanos(System.nanoTime() - from)).isLessThan(DEADLINE.plus(SLACK));
-        Await.until(
+        await(
                 "the leader steps down",
                 () -> !walnut.status(cluster.node(leader).endpoint()).role().equals("leader"));
     }

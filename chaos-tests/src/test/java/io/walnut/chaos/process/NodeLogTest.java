@@ -1,8 +1,8 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.LogReader;
@@ -105,24 +105,22 @@ class NodeLogTest {
     void aChangeOfLeadershipIsLoggedOnEveryNodeAndAnOrderlyStopLeavesNoStackTraces() throws Exception {
         String first = LogContent.leader(walnut);
         for (NodeLayout node : cluster.nodes()) {
-            Await.until(
-                    node.id() + " logs that " + first + " leads",
-                    () -> log(node).contains(" leader=" + first));
+            await(node.id() + " logs that " + first + " leads", () -> log(node).contains(" leader=" + first));
         }
         AtomicLong appended = new AtomicLong();
         List<Thread> load = Stream.generate(() -> Thread.ofVirtual().start(() -> appendUntilInterrupted(appended)))
                 .limit(APPENDERS)
                 .toList();
-        Await.until("appends", () -> appended.get() > 100);
+        await("appends", () -> appended.get() > 100);
 
         cluster.stop(first);
         long before = appended.get();
-        Await.until("appends at the next leader", () -> appended.get() > before + 100);
+        await("appends at the next leader", () -> appended.get() > before + 100);
         String next = LogContent.leader(walnut);
         for (NodeLayout node : cluster.nodes()) {
 
             if (!node.id().equals(first)) {
-                Await.until(
+                await(
                         node.id() + " logs that " + next + " leads",
                         () -> log(node).contains(" leader=" + next));
             }
@@ -145,10 +143,10 @@ class NodeLogTest {
                         "WALNUT_NODE_DATA_DIR",
                         directory.resolve("mistyped").toString()));
 
-        Await.until(
+        await(
                 "the lost node logs that there is no leader",
                 () -> log(lost).contains(" leader=none: no leader found since the start"));
-        Await.until(
+        await(
                 "a member logs the mistake",
                 () -> log(cluster.nodes().getFirst())
                         .contains("refused a request of node " + lost.id() + ", which belongs to another cluster"));

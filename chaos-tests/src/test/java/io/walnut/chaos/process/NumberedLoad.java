@@ -1,9 +1,9 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Appender;
 import io.walnut.client.LogReader;
@@ -60,7 +60,7 @@ final class NumberedLoad implements AutoCloseable {
 
     void awaitMore(int appends) throws Exception {
         long enough = acknowledged() + appends;
-        Await.until("appends", Duration.ofMinutes(10), () -> acknowledged() >= enough || running.isDone());
+        await("appends", Duration.ofMinutes(10), () -> acknowledged() >= enough || running.isDone());
         if (running.isDone()) {
             running.join();
         }

@@ -1,9 +1,10 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
+import static io.walnut.testing.Await.awaitPresent;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.client.DeadLetter;
 import io.walnut.client.LogInfo;
@@ -112,7 +113,7 @@ class OrderServiceTest {
             long offset = walnut.append("orders/0", Record.of(id, "much".getBytes(UTF_8)), Record.of(id, id))
                     .firstOffset();
             String totals = "orders=" + (orders.get() + 1) + " ";
-            Await.until(
+            await(
                     "the order after the bad one",
                     PATIENCE,
                     () -> send("GET", "/totals", "").body().startsWith(totals));
@@ -168,7 +169,7 @@ class OrderServiceTest {
             for (long end = System.nanoTime() + duration.toNanos(); System.nanoTime() - end < 0; ) {
                 // Each kill waits for progress of the workers, so that it hits them at work.
                 long invoiced = walnut.describe("invoices").endOffset() + 1 + random.nextInt(200);
-                Await.until(
+                await(
                         "more invoices",
                         PATIENCE,
                         () -> walnut.describe("invoices").endOffset() >= invoiced);
@@ -231,7 +232,7 @@ class OrderServiceTest {
 
     /** Sends a request to the instances in turn until one of them has served it. */
     private HttpResponse<String> send(String method, String path, String body) throws Exception {
-        return Await.present("an answer to " + path, PATIENCE, () -> {
+        return awaitPresent("an answer to " + path, PATIENCE, () -> {
             int port = ports.get(requests.incrementAndGet() % ports.size());
             HttpRequest request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path))
                     .method(method, HttpRequest.BodyPublishers.ofString(body))
@@ -263,7 +264,7 @@ class OrderServiceTest {
     private static List<Integer> processedIds(Walnut walnut, String prefix) throws Exception {
         List<Integer> ids = new ArrayList<>();
         for (LogInfo log : walnut.list(prefix)) {
-            Await.until(
+            await(
                     "the end of " + log.name(),
                     PATIENCE,
                     () -> walnut.cursors(log.name()).stream().anyMatch(cursor -> cursor.lag() == 0));

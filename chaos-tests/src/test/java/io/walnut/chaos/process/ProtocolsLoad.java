@@ -1,8 +1,8 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Walnut;
@@ -84,7 +84,7 @@ final class ProtocolsLoad implements AutoCloseable {
 
     /** Uses the nodes in turn, as a load balancer would. */
     private void post(String value) throws Exception {
-        Await.until("a node takes the record", PATIENCE, () -> {
+        await("a node takes the record", PATIENCE, () -> {
             NodeLayout node = cluster.nodes().get(requests++ % cluster.nodes().size());
             var request = HttpRequest.newBuilder(
                             URI.create("http://127.0.0.1:" + cluster.restPort(node.id()) + "/v1/records/posted"))
@@ -115,7 +115,7 @@ final class ProtocolsLoad implements AutoCloseable {
         grpc.awaitMore(20);
         for (Writer writer : writers) {
             long enough = writer.acknowledged.get() + 10;
-            Await.until(
+            await(
                     "appends to " + writer.log,
                     PATIENCE,
                     () -> writer.acknowledged.get() >= enough || writer.task.isDone());

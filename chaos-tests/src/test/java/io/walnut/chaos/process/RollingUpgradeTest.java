@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
-import io.walnut.chaos.Await;
 import io.walnut.chaos.OldVersion;
 import io.walnut.chaos.cluster.UpgradeCluster;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Alarms;
 import io.walnut.client.Walnut;
+import io.walnut.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -89,7 +89,7 @@ class RollingUpgradeTest {
                 Walnut walnut = LogContent.connect(cluster)) {
             versions.startAll();
             cluster.awaitReady(LocalCluster.START_TIMEOUT);
-            Await.until(
+            Await.await(
                     "the check passes", () -> upgradeCommand(cluster, "check").exitCode() == 0);
             try (ProtocolsLoad load = new ProtocolsLoad(cluster, walnut)) {
                 roll(cluster, load::awaitMore, id -> upgrade(versions, id));
@@ -100,7 +100,7 @@ class RollingUpgradeTest {
                 roll(cluster, load::awaitMore, cluster::start);
                 load.verify();
             }
-            Await.until(
+            Await.await(
                     "no alarm is left", () -> new Alarms(walnut.admin()).list().isEmpty());
         }
     }
@@ -118,12 +118,12 @@ class RollingUpgradeTest {
                 assertThat(LogContent.commonHash(walnut)).isNotEmpty();
                 cluster.kill("n3");
                 rollBack(versions, "n3");
-                Await.until("the old program has ended", LocalCluster.START_TIMEOUT, () -> !cluster.running("n3"));
+                Await.await("the old program has ended", LocalCluster.START_TIMEOUT, () -> !cluster.running("n3"));
                 assertThat(node.outputFile()).content().contains("found the newer format 2", "Refusing to start");
 
                 MoreFiles.deleteRecursively(node.dataDirectory(), RecursiveDeleteOption.ALLOW_INSECURE);
                 versions.startAll();
-                Await.until(
+                Await.await(
                         "the old program says what it needs",
                         LocalCluster.START_TIMEOUT,
                         () -> Files.readString(node.outputFile()).contains("upgrade that node to release 0.4.0"));
@@ -168,7 +168,7 @@ class RollingUpgradeTest {
                 cluster.stop("n3");
                 NumberedLoad.fill(walnut, 20);
                 long missed = walnut.status().commitIndex();
-                Await.until("the others have purged what n3 lacks", Duration.ofMinutes(5), () -> {
+                Await.await("the others have purged what n3 lacks", Duration.ofMinutes(5), () -> {
                     NumberedLoad.makeEntries(walnut, 500);
                     return Stream.of("n1", "n2")
                             .allMatch(id ->

@@ -1,14 +1,14 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
-import io.walnut.chaos.Prerequisites;
 import io.walnut.chaos.cluster.SeaweedFs;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.testing.Prerequisites;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -76,7 +76,7 @@ class S3BackupTest {
             String at = "--endpoints=" + cluster.endpoints();
             walnut.createLog("orders", LogSettings.KEEP_ALL.withKeepLocal(Duration.ofMillis(1)));
             walnut.append("orders", Record.of(value));
-            Await.until("the archived record", () -> walnut.details("orders").archivedEndOffset() == 1);
+            await("the archived record", () -> walnut.details("orders").archivedEndOffset() == 1);
 
             run("backup", "create", BACKUPS, keys, at, "--lock-for=1d");
             run("backup", "create", BACKUPS, keys, at, "--lock-for=10d");
@@ -93,7 +93,7 @@ class S3BackupTest {
             run("backup", "prune", BACKUPS, keys, "--keep=1");
             walnut.delete("orders");
             run("backup", "restore-log", BACKUPS, "orders", "--as=again", keys, at);
-            Await.until(
+            await(
                     "the restored record in the archive",
                     () -> walnut.details("again").archivedEndOffset() == 1);
             try (var reader = walnut.read("again", 0)) {

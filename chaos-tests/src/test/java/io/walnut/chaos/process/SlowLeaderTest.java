@@ -1,8 +1,8 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.chaos.cluster.ProcessCluster;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.disk.SystemCallFault;
@@ -37,11 +37,10 @@ class SlowLeaderTest {
                 try {
                     String sick = fault.begin(cluster, new Random(1)).getFirst();
                     long begin = System.nanoTime();
-                    Await.until(
-                            "another leader", () -> !LogContent.leader(walnut).equals(sick));
+                    await("another leader", () -> !LogContent.leader(walnut).equals(sick));
                     System.out.println(millis + " ms per sync: another leader after "
                             + (System.nanoTime() - begin) / 1_000_000 + " ms");
-                    Await.until(
+                    await(
                             "the alarm",
                             () -> alarms.list().stream()
                                     .anyMatch(alarm -> alarm.node().equals(sick)
@@ -50,7 +49,7 @@ class SlowLeaderTest {
                     fault.heal(cluster);
                 }
                 String next = LogContent.leader(walnut);
-                Await.until("the alarm has ended", () -> alarms.list().isEmpty());
+                await("the alarm has ended", () -> alarms.list().isEmpty());
                 assertThat(LogContent.leader(walnut)).isEqualTo(next);
                 load.verifyAt(local.nodes());
             }

@@ -1,7 +1,7 @@
 package io.walnut.chaos.process;
 
-import io.walnut.chaos.Prerequisites;
 import io.walnut.chaos.cluster.Commands;
+import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

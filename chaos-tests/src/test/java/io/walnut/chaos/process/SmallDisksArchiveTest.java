@@ -1,5 +1,6 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertAll;
 
@@ -9,8 +10,6 @@ import com.google.common.hash.HashCode;
 import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
 import com.google.errorprone.annotations.FormatMethod;
-import io.walnut.chaos.Await;
-import io.walnut.chaos.Prerequisites;
 import io.walnut.chaos.cluster.NodeSettings;
 import io.walnut.chaos.cluster.SeaweedFs;
 import io.walnut.chaos.cluster.store.StoreProxy;
@@ -27,6 +26,7 @@ import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -174,7 +174,7 @@ class SmallDisksArchiveTest {
     }
 
     private void awaitArchived(String log, long records) throws Exception {
-        Await.until("the archiving of " + log, LIMIT, () -> walnut.details(log).archivedEndOffset() == records);
+        await("the archiving of " + log, LIMIT, () -> walnut.details(log).archivedEndOffset() == records);
     }
 
     private static byte[] smallValue(String log, long offset) {
@@ -254,10 +254,10 @@ class SmallDisksArchiveTest {
         ClusterMembers members = new ClusterMembers(walnut);
         long startedNanos = System.nanoTime();
         start(node);
-        Await.until("the start of n4", LIMIT, () -> status(node).isPresent());
+        await("the start of n4", LIMIT, () -> status(node).isPresent());
         long addedNanos = System.nanoTime();
         members.add(ClusterMembers.Node.parse(BackupUnderLoadTest.peer(node)));
-        Await.until(
+        await(
                 "four voters",
                 LIMIT,
                 () -> members.list().stream()
@@ -316,7 +316,7 @@ class SmallDisksArchiveTest {
     }
 
     private void awaitReady(NodeLayout node) throws Exception {
-        Await.until(
+        await(
                 node.id() + " is ready",
                 LIMIT,
                 () -> status(node).filter(own -> own.notReady().isEmpty()).isPresent());
@@ -334,7 +334,7 @@ class SmallDisksArchiveTest {
     }
 
     private void awaitAllRecords(NodeLayout node) throws Exception {
-        Await.until("all records at " + node.id(), LIMIT, () -> {
+        await("all records at " + node.id(), LIMIT, () -> {
             try {
                 return walnut.describe(BULK, node.endpoint()).endOffset() == RECORDS;
             } catch (WalnutException e) {

@@ -1,8 +1,8 @@
 package io.walnut.chaos.process;
 
+import static io.walnut.testing.Await.awaitPresent;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Walnut;
@@ -207,7 +207,7 @@ class SnapshotKillTest {
 
     private String leader(String follower) throws Exception {
         String asked = others(follower).findFirst().orElseThrow().endpoint();
-        return Await.present(
+        return awaitPresent(
                 "a leader",
                 LIMIT,
                 () -> Optional.of(walnut.status(asked).leaderId()).filter(id -> !id.isEmpty()));

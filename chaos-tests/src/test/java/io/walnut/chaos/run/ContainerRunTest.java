@@ -2,10 +2,10 @@ package io.walnut.chaos.run;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Prerequisites;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.ContainerCluster;
 import io.walnut.chaos.fault.Faults;
+import io.walnut.testing.Prerequisites;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

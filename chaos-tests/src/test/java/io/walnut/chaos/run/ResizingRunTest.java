@@ -1,9 +1,9 @@
 package io.walnut.chaos.run;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import io.walnut.chaos.Await;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
@@ -80,7 +80,7 @@ class ResizingRunTest {
                                     HostPort.parse(each.peerAddress()),
                                     HostPort.parse(each.clientAddress()))));
                 }
-                Await.until(
+                await(
                         "five voters",
                         LIMIT,
                         () -> members.list().stream()
@@ -95,7 +95,7 @@ class ResizingRunTest {
 
         private void disturb(Cluster cluster, Random random, Runnable order) throws Exception {
             FutureTask<?> accepted = new FutureTask<>(() -> {
-                Await.until("the order", LIMIT, () -> catchThrowable(order::run) == null);
+                await("the order", LIMIT, () -> catchThrowable(order::run) == null);
                 return order;
             });
             Fault partition = partitions.get(random.nextInt(partitions.size()));

@@ -2,7 +2,6 @@ package io.walnut.chaos.run;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Prerequisites;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.ClusterBackend;
 import io.walnut.chaos.cluster.TieredCluster;
@@ -13,6 +12,7 @@ import io.walnut.chaos.fault.Faults;
 import io.walnut.chaos.fault.NamedFault;
 import io.walnut.chaos.workload.Pace;
 import io.walnut.chaos.workload.Workloads;
+import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,8 +1,8 @@
 package io.walnut.chaos.sim;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.chaos.cluster.network.Network.Link;
 import io.walnut.chaos.cluster.network.Network.Trouble;
 import io.walnut.node.raft.transport.wire.Lane;
@@ -83,7 +83,7 @@ class PeerGateTest {
             var answer = send(APPEND);
             assertThat(answer).isNotDone();
             net.heal();
-            Await.until("the failure", answer::isCompletedExceptionally);
+            await("the failure", answer::isCompletedExceptionally);
         }
         assertThat(served).hasValue(1);
     }

@@ -1,10 +1,10 @@
 package io.walnut.chaos.sim;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.chaos.Await;
 import io.walnut.chaos.cluster.network.Network;
 import io.walnut.client.ReadOptions;
 import io.walnut.client.Record;
@@ -66,7 +66,7 @@ class SimClusterTest {
 
     private void awaitOnAllNodes(String... texts) throws Exception {
         for (String node : cluster.nodes()) {
-            Await.until(node + " to have all", () -> read(node).equals(List.of(texts)));
+            await(node + " to have all", () -> read(node).equals(List.of(texts)));
         }
     }
 

@@ -1,9 +1,9 @@
 package io.walnut.chaos.sim;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.client.ClusterStatus;
 import io.walnut.client.LogReader;
 import io.walnut.client.LogSettings;
@@ -68,7 +68,7 @@ class StandbyArchiveTest {
         List<File> ofTheFirst = packs();
         regions.run(START_AFTER_TAKEOVER + " --set tier.copy-inherited=false # on far1");
         assertThat(records("far1")).isEqualTo(appended);
-        Await.until("inherited packs", () -> regions.metric(INHERITED) > 0);
+        await("inherited packs", () -> regions.metric(INHERITED) > 0);
         appendAndArchive("far1");
 
         // A cluster that has taken over sends a snapshot to every new member.
@@ -79,13 +79,13 @@ class StandbyArchiveTest {
                 .as("histories")
                 .hasSize(2);
         regions.run(START_AFTER_TAKEOVER + " # on host2");
-        Await.until("copies of the packs", () -> packs().size() > ofBoth.size() && regions.metric(INHERITED) == 0);
+        await("copies of the packs", () -> packs().size() > ofBoth.size() && regions.metric(INHERITED) == 0);
         assertThat(records("host2")).isEqualTo(appended);
 
         try (Walnut walnut = regions.connect("host2")) {
             walnut.delete("orders");
         }
-        Await.until(
+        await(
                 "the deletion of the copies",
                 () -> regions.metric("walnut_tier_packs") == 0 && ofBoth.containsAll(packs()));
         assertThat(packs()).containsExactlyInAnyOrderElementsOf(ofBoth);
@@ -130,7 +130,7 @@ class StandbyArchiveTest {
     private void awaitStandby(ToLongFunction<ClusterStatus> index) throws Exception {
         try (Walnut walnut = regions.connect("host1")) {
             long committed = walnut.status().commitIndex();
-            Await.until(
+            await(
                     "the standby to catch up",
                     () -> index.applyAsLong(walnut.status(regions.address("far1", "client"))) >= committed);
         }
@@ -148,7 +148,7 @@ class StandbyArchiveTest {
             regions.run("walnut server --config walnut.yaml # on " + to);
             regions.run("walnut cluster add " + standby + " --standby --endpoints " + from + ":7420");
             long committed = walnut.status().commitIndex();
-            Await.until(
+            await(
                     "the standby to catch up",
                     () -> walnut.status(regions.address(to, "client")).appliedIndex() >= committed);
         }
@@ -163,8 +163,7 @@ class StandbyArchiveTest {
         try (Walnut walnut = regions.connect(machine)) {
             appended.add("written at " + machine);
             walnut.append("orders", Record.of(appended.getLast().getBytes(UTF_8)));
-            Await.until(
-                    "the record to be archived", () -> walnut.details("orders").archivedEndOffset() == appended.size());
+            await("the record to be archived", () -> walnut.details("orders").archivedEndOffset() == appended.size());
         }
     }
 

@@ -1,5 +1,6 @@
 package io.walnut.chaos.sim;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -7,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import io.walnut.chaos.Await;
 import io.walnut.client.Appender;
 import io.walnut.client.ClusterMembers;
 import io.walnut.client.LogReader;
@@ -148,7 +148,7 @@ class StandbyGuideTest {
             walnut.commitCursor("orders", "billing", 7);
             writeWithKafka();
             assertThat(walnut.status(regions.address("far1", "client")).role()).isEqualTo("standby");
-            Await.until(
+            await(
                     "no lag",
                     () -> regions.metric(LAG_ENTRIES) == 0
                             && regions.metric(LAG_SECONDS) == 0
@@ -159,7 +159,7 @@ class StandbyGuideTest {
 
     private long awaitStandby(Walnut walnut) throws Exception {
         long committed = commitIndex(walnut);
-        Await.until(
+        await(
                 "the standby to catch up",
                 () -> walnut.status(regions.address("far1", "client")).appliedIndex() >= committed);
         return committed;
@@ -199,9 +199,9 @@ class StandbyGuideTest {
     private long writeWhileTheStandbyIsAway() throws Exception {
         try (Walnut walnut = regions.connect("host1")) {
             walnut.append("orders", order(-1));
-            Await.until("a lag", () -> regions.metric(LAG_ENTRIES) > 0 && regions.metric(LAG_SECONDS) >= 1);
+            await("a lag", () -> regions.metric(LAG_ENTRIES) > 0 && regions.metric(LAG_SECONDS) >= 1);
             new ClusterMembers(walnut).transferLeader("");
-            Await.until("the next leader to know the lag", () -> {
+            await("the next leader to know the lag", () -> {
                 double entries = regions.metric(LAG_ENTRIES);
                 return entries > 0 && entries < commitIndex(walnut) && regions.metric(LAG_SECONDS) >= 1;
             });
@@ -235,7 +235,7 @@ class StandbyGuideTest {
         try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of("events"));
             List<String> values = new ArrayList<>();
-            Await.until("a record", () -> {
+            await("a record", () -> {
                 consumer.poll(Duration.ofMillis(100)).forEach(record -> values.add(record.value()));
                 return !values.isEmpty();
             });
@@ -256,7 +256,7 @@ class StandbyGuideTest {
                     .hasMessageContaining("can join only with an empty directory");
 
             startTheOldCluster();
-            Await.until(
+            await(
                     "a refusal",
                     () -> warnings.list.stream()
                             .anyMatch(

@@ -1,8 +1,8 @@
 package io.walnut.chaos.sim;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.chaos.cluster.network.LinkProxy;
 import io.walnut.chaos.cluster.network.Network.Trouble;
 import io.walnut.client.Walnut;
@@ -135,7 +135,7 @@ final class StandbyRegions implements AutoCloseable {
     }
 
     void awaitReady() throws Exception {
-        Await.until(
+        await(
                 "all nodes to be ready",
                 () -> running.values().stream().allMatch(node -> node.health().ready()));
     }

@@ -1,8 +1,8 @@
 package io.walnut.chaos.workload;
 
+import static io.walnut.testing.Await.awaitPresent;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.chaos.Await;
 import io.walnut.chaos.check.HistoryJudge;
 import io.walnut.chaos.check.HistoryVerdict;
 import io.walnut.chaos.cluster.Cluster;
@@ -70,7 +70,7 @@ class OutcomesOfAClusterTest {
     private void noMajorityTakesIt(Cluster cluster, Processes processes, Recorder recorder) throws Exception {
         try (Walnut walnut = impatient(cluster)) {
             assertThat(acknowledged(cluster, recorder, walnut)).isTrue(); // it has a stream to the leader
-            Node leader = Await.present("a leader", READY, () -> Leader.of(cluster));
+            Node leader = awaitPresent("a leader", READY, () -> Leader.of(cluster));
             for (Node node : cluster.nodes()) {
                 if (!node.equals(leader)) {
                     processes.pause(node);
@@ -87,7 +87,7 @@ class OutcomesOfAClusterTest {
     private void theLeaderStandsStill(Cluster cluster, Processes processes, Recorder recorder) throws Exception {
         try (Walnut walnut = impatient(cluster)) {
             assertThat(acknowledged(cluster, recorder, walnut)).isTrue();
-            Node leader = Await.present("a leader", READY, () -> Leader.of(cluster));
+            Node leader = awaitPresent("a leader", READY, () -> Leader.of(cluster));
             processes.pause(leader);
             assertThat(append(cluster, recorder, walnut))
                     .satisfies(
@@ -98,7 +98,7 @@ class OutcomesOfAClusterTest {
     }
 
     private void nobodyLeads(Cluster cluster, Processes processes, Recorder recorder) throws Exception {
-        Node leader = Await.present("a leader", READY, () -> Leader.of(cluster));
+        Node leader = awaitPresent("a leader", READY, () -> Leader.of(cluster));
         Node other = cluster.nodes().stream()
                 .filter(node -> !node.equals(leader))
                 .findFirst()

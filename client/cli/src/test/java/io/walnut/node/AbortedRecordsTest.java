@@ -1,12 +1,12 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.cli.log.LogCommand;
 import io.walnut.cli.tail.TailCommand;
 import io.walnut.client.LogReader;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.service.Batches;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.wal.logs.Command;
@@ -139,7 +139,7 @@ class AbortedRecordsTest {
         var tail = new FutureTask<>(
                 () -> cluster.run(TailCommand::new, "-f", "-n", "0", "log").output());
         Thread printer = Thread.ofPlatform().daemon().start(tail);
-        LoopbackCluster.await(
+        await(
                 "the tail has its start",
                 () -> Arrays.stream(printer.getStackTrace())
                         .anyMatch(frame -> frame.getClassName().equals(LogReader.class.getName())));

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -28,7 +29,7 @@ class AlarmsTest {
     }
 
     private static void awaitAlarms(Members members, int count) throws InterruptedException {
-        Members.await(
+        await(
                 count + " alarms at n1 and n2",
                 () -> members.health(1).alarms().size() == count
                         && members.health(2).alarms().size() == count);
@@ -59,7 +60,7 @@ class AlarmsTest {
             members.stop(3);
             awaitAlarms(members, 1);
             assertThat(members.health(1).alarms().getFirst()).startsWith("n3 unreachable: ");
-            Members.await("the status shows it", () -> status(members, "table").contains("\nalarms: n3 unreachable;"));
+            await("the status shows it", () -> status(members, "table").contains("\nalarms: n3 unreachable;"));
             assertThat(status(members, "jsonl").lines())
                     .satisfiesExactly(
                             n1 -> assertThat(n1).contains("\"alarms\":[]"),
@@ -76,7 +77,7 @@ class AlarmsTest {
                     .isInstanceOf(WalnutException.InvalidRequest.class)
                     .hasMessageContainingAll("'fire'", "no-space");
             assertThat(alarms.clear("n3", "clock")).isFalse();
-            Members.await(
+            await(
                     "n1 and n2 know that it is cleared",
                     () -> alarms.clear("n3", "unreachable")
                             && members.health(1).alarms().isEmpty()
@@ -85,11 +86,11 @@ class AlarmsTest {
             assertThat(status(members, "table")).doesNotContain("alarms:");
 
             members.start(3, members.config(3, "test", directory.resolve("n3")));
-            Members.await("the alarm has ended", () -> alarms.list().isEmpty());
-            Members.await(
+            await("the alarm has ended", () -> alarms.list().isEmpty());
+            await(
                     "nothing to recover",
                     () -> Plans.recovery(before, view(walnut, members)).ok());
-            Members.await(
+            await(
                     "ready for an upgrade",
                     () -> Plans.upgrade(before, view(walnut, members), StateVersion.latest())
                             .ok());

@@ -1,6 +1,7 @@
 package io.walnut.node;
 
 import static io.walnut.node.BackupTest.run;
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.client.LogSettings;
@@ -39,7 +40,7 @@ class ArchiveCommandsTest {
             String endpoints = "--endpoints=" + members.endpoints();
             walnut.createLog("orders", LogSettings.KEEP_ALL.withKeepLocal(Duration.ofMillis(1)));
             walnut.append("orders", Record.of(new byte[10]));
-            Members.await("the log is archived", () -> walnut.details("orders").archivedEndOffset() == 1);
+            await("the log is archived", () -> walnut.details("orders").archivedEndOffset() == 1);
             String history = tier.resolve("packs").toFile().list()[0];
             assertThat(run(0, "cluster", "archive", endpoints)).contains("packs/" + history + "/", "own");
 

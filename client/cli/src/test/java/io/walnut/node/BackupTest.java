@@ -1,6 +1,7 @@
 package io.walnut.node;
 
 import static io.walnut.node.LogContractTest.record;
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -267,8 +268,7 @@ class BackupTest {
         walnut.delete("orders");
         walnut.delete("filler");
         Path data = directory.resolve("n1");
-        Members.await(
-                "the index files are deleted", () -> MemberIndexFiles.in(data).isEmpty());
+        await("the index files are deleted", () -> MemberIndexFiles.in(data).isEmpty());
     }
 
     private static List<String> orders(int count) {
@@ -374,7 +374,7 @@ class BackupTest {
     }
 
     private static Instant pass(Instant time) throws InterruptedException {
-        Members.await("the clock moves", () -> Instant.now().isAfter(time.plusMillis(1)));
+        await("the clock moves", () -> Instant.now().isAfter(time.plusMillis(1)));
         return time;
     }
 
@@ -410,7 +410,7 @@ class BackupTest {
                 .endpoints(source.endpoints())
                 .deadline(Duration.ofMillis(200))
                 .build()) {
-            Members.await("the node knows of the damage", () -> {
+            await("the node knows of the damage", () -> {
                 assertThatThrownBy(() -> LogContractTest.values(brief.read("orders", 0)))
                         .isInstanceOf(WalnutException.class);
                 return walnut.status().damagedPlaces() > 0;

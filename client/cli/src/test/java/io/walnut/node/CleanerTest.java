@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -128,11 +129,8 @@ class CleanerTest {
         try (StorageCluster cluster = filled()) {
             cluster.walnut.delete("busy");
             long begin = System.nanoTime();
-            Members.await(
-                    "half of the cleaner's minute", () -> System.nanoTime() - begin > TimeUnit.SECONDS.toNanos(30));
-            Members.await(
-                    "space is freed",
-                    () -> cluster.member(1).storage().progress().freedBytes() > 50L * BUSY_BYTES);
+            await("half of the cleaner's minute", () -> System.nanoTime() - begin > TimeUnit.SECONDS.toNanos(30));
+            await("space is freed", () -> cluster.member(1).storage().progress().freedBytes() > 50L * BUSY_BYTES);
         }
     }
 
@@ -150,7 +148,7 @@ class CleanerTest {
                 assertThat(files).as("segments without a join").isLessThan(200);
                 most = Math.max(most, files);
                 int before = files;
-                Members.await("a snapshot has begun another segment", () -> {
+                await("a snapshot has begun another segment", () -> {
                     walnut.append("quiet", Record.of(new byte[100]));
                     records.incrementAndGet();
                     return segments(wal) != before;

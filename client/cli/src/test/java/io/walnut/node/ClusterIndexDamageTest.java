@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -80,7 +81,7 @@ class ClusterIndexDamageTest {
 
     private void awaitFlush() throws InterruptedException {
         cluster.settle();
-        Members.await(
+        await(
                 "the batches are in files",
                 () -> cluster.running().stream()
                         .allMatch(n -> cluster.member(n).logs().pages().index().batchesInHeap() < HEAP_BATCHES));
@@ -175,7 +176,7 @@ class ClusterIndexDamageTest {
     }
 
     private String layer(int n) throws InterruptedException {
-        Members.await("a layer", () -> files(n).files().getLast().endsWith(".logs"));
+        await("a layer", () -> files(n).files().getLast().endsWith(".logs"));
         return files(n).files().getLast();
     }
 
@@ -231,7 +232,7 @@ class ClusterIndexDamageTest {
         cluster.start(1, 2);
         cluster.awaitReady();
 
-        Members.await(
+        await(
                 "both are rebuilt",
                 () -> !files(1).files().contains(first) && !files(2).files().contains(last));
         cluster.start(3);
@@ -282,7 +283,7 @@ class ClusterIndexDamageTest {
                 .hasMessageContaining("cannot read the index file")
                 .hasMessageNotContaining("internal error");
         for (boolean leads : List.of(false, true)) {
-            Members.await("the leader is in place", () -> {
+            await("the leader is in place", () -> {
                 for (int n : cluster.running()) {
                     if (cluster.member(n).isReadyLeader() && (n == 1) != leads) {
                         cluster.member(n).transferLeadership(Duration.ofSeconds(5), id -> id.equals("n1") == leads);

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.client.LogSettings;
@@ -48,7 +49,7 @@ class ClusterIndexTest {
 
     private static void awaitFiles(StorageCluster cluster) throws InterruptedException {
         cluster.settle();
-        Members.await(
+        await(
                 "the batches are in files",
                 () -> cluster.running().stream().allMatch(n -> index(cluster, n).batchesInHeap() < HEAP_BATCHES));
     }
@@ -99,15 +100,14 @@ class ClusterIndexTest {
         try (StorageCluster cluster = started()) {
             fill(cluster, 0, 90);
             awaitFiles(cluster);
-            Members.await(
+            await(
                     "the switch of the version has caused a snapshot",
                     () -> cluster.member(2).status().snapshotIndex() > 4 * HEAP_BATCHES);
             long bytes = cluster.walnut.details("a").bytes();
 
             cluster.walnut.alter("a", LogSettings.UNCHANGED.withMaxBytes(bytes / 2 + 2_000));
 
-            Members.await(
-                    "the log is trimmed", () -> cluster.walnut.describe("a").startOffset() > 0);
+            await("the log is trimmed", () -> cluster.walnut.describe("a").startOffset() > 0);
             assertThat(cluster.walnut.describe("a").startOffset()).isEqualTo(30);
             assertThat(cluster.walnut.details("a").bytes()).isBetween(bytes / 2 - 2_000, bytes / 2 + 2_000);
 
@@ -115,7 +115,7 @@ class ClusterIndexTest {
             cluster.walnut.delete("b");
             for (int n : cluster.running()) {
                 Path index = cluster.group(n).resolve(LogsState.DIRECTORY);
-                Members.await("the files are deleted", () -> index.toFile().list().length == 0);
+                await("the files are deleted", () -> index.toFile().list().length == 0);
             }
         }
     }

@@ -2,6 +2,7 @@ package io.walnut.node;
 
 import static io.walnut.node.MemberDirectories.LOG;
 import static io.walnut.node.MemberDirectories.RECORD;
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.client.LogReader;
@@ -213,12 +214,12 @@ class DamageCombinationsTest {
         appendAndSettle();
         var _ = cluster.storage().scrub();
         if (one.copies.stream().anyMatch(Copy::isGood)) {
-            await("no damage", n -> cluster.member(n).storage().damagedPlaces() == 0);
+            awaitAtEach("no damage", n -> cluster.member(n).storage().damagedPlaces() == 0);
             assertThat(cluster.hash().members())
                     .allSatisfy(member -> assertThat(member.records()).isEqualTo(records));
             assertThat(cluster.hash().agrees()).isTrue();
             assertThat(read()).isEqualTo(tagsWithout());
-            await("no dropped segment is left", this::hasNoDroppedSegment);
+            awaitAtEach("no dropped segment is left", this::hasNoDroppedSegment);
         } else {
             awaitLossReported(_ -> true);
             assertThat(read()).isEqualTo(tagsWithout(RECORD));
@@ -281,7 +282,7 @@ class DamageCombinationsTest {
 
         appendAndSettle();
         var _ = cluster.storage().scrub();
-        await(
+        awaitAtEach(
                 "only the earlier record is lost",
                 n -> cluster.member(n).storage().places().stream()
                         .map(place -> List.of(place.fromOffset(), place.toOffset(), place.lost()))
@@ -308,7 +309,7 @@ class DamageCombinationsTest {
 
         appendAndSettle();
         var _ = cluster.storage().scrub();
-        await("all lack the record", n -> cluster.member(n).storage().damagedPlaces() == 1);
+        awaitAtEach("all lack the record", n -> cluster.member(n).storage().damagedPlaces() == 1);
         assertThat(cluster.running()).allMatch(n -> cluster.member(n).storage().lostRanges() == 0);
 
         cluster.stop(1, 2, 3);
@@ -316,7 +317,7 @@ class DamageCombinationsTest {
         cluster.start(1, 2, 3);
         appendAndSettle();
         var _ = cluster.storage().scrub();
-        await("no damage", n -> cluster.member(n).storage().damagedPlaces() == 0);
+        awaitAtEach("no damage", n -> cluster.member(n).storage().damagedPlaces() == 0);
         assertThat(read()).isEqualTo(tagsWithout());
     }
 
@@ -331,7 +332,7 @@ class DamageCombinationsTest {
     /** Lets the candidates stand in turn, which saves waiting for their election timeouts. */
     private void elect(int... candidates) throws InterruptedException {
         int[] turn = {0};
-        Members.await("a leader", () -> {
+        await("a leader", () -> {
             stand(candidates[turn[0]++ % candidates.length]);
             return hasLeader();
         });
@@ -351,25 +352,25 @@ class DamageCombinationsTest {
         for (int n : cluster.running()) {
             cluster.member(n).storage().scrub();
         }
-        await(
+        awaitAtEach(
                 "an attempt to repair",
                 n -> !cluster.member(n).storage().progress().busy());
         for (int n : cluster.running()) {
             var division = cluster.member(n).division();
             ElectionPause.standNow(division, Duration.ZERO);
-            Members.await("the end of the election", () -> !division.getInfo().isCandidate());
+            await("the end of the election", () -> !division.getInfo().isCandidate());
         }
         assertThat(hasLeader()).isFalse();
     }
 
     private void awaitLossReported(Predicate<Integer> by) throws InterruptedException {
-        await(
+        awaitAtEach(
                 "the loss is reported",
                 n -> !by.test(n) || cluster.member(n).storage().lostRanges() == 1);
     }
 
-    private void await(String what, Predicate<Integer> atEachMember) throws InterruptedException {
-        Members.await(what, () -> cluster.running().stream().allMatch(atEachMember));
+    private void awaitAtEach(String what, Predicate<Integer> atEachMember) throws InterruptedException {
+        await(what, () -> cluster.running().stream().allMatch(atEachMember));
     }
 
     private boolean hasNoDroppedSegment(int n) {

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -128,18 +129,18 @@ class GermanLocaleTest {
                             .endpoints(members.endpoints())
                             .deadline(Duration.ofSeconds(60))
                             .build()) {
-                Members.await("n3 is ready", () -> third.health().ready());
+                await("n3 is ready", () -> third.health().ready());
                 walnut.createLog("orders");
                 for (int i = 0; i < RECORDS; i++) {
                     walnut.append("orders", Record.of(new byte[64 << 10]));
                 }
-                Members.await("n3 has found its disk full", () -> refused.isDone() || failure.isDone());
+                await("n3 has found its disk full", () -> refused.isDone() || failure.isDone());
                 assertThat(failure).isNotDone();
 
                 var resumed = new CompletableFuture<Void>();
                 onLogLine("the disk has free space again", () -> resumed.complete(null));
                 Files.delete(ballast);
-                Members.await("n3 accepts entries again", resumed::isDone);
+                await("n3 accepts entries again", resumed::isDone);
                 assertThat(failure).isNotDone();
             }
         }

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -142,13 +143,13 @@ class HeapFullTest {
         System.out.printf("%s: refused at %.0f%n", kind, count);
         assertThat(value("walnut_state_heap_bytes{kind=\"" + kind + "\"}")).isGreaterThan(34 << 20);
         Alarms alarms = new Alarms(walnut.admin());
-        Members.await(
+        await(
                 "the alarm",
                 () -> alarms.list().stream().anyMatch(alarm -> alarm.kind().equals("heap")));
         known.add(RECORD);
         known.flush();
         double applied = value("walnut_raft_applied_index");
-        Members.await("a snapshot", () -> value("walnut_raft_snapshot_index") >= applied);
+        await("a snapshot", () -> value("walnut_raft_snapshot_index") >= applied);
 
         kill();
         start();
@@ -208,7 +209,7 @@ class HeapFullTest {
                 .redirectOutput(output.toFile())
                 .start();
         node = started;
-        Members.await("the node is ready", () -> !started.isAlive() || value("walnut_ready") == 1);
+        await("the node is ready", () -> !started.isAlive() || value("walnut_ready") == 1);
         assertThat(started.isAlive()).as(Files.readString(output)).isTrue();
     }
 

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.raft.GroupDirectories;
@@ -108,7 +109,7 @@ final class MemberDirectories {
                 .mapToLong(n -> cluster.member(n).reads().appliedIndex())
                 .max()
                 .orElseThrow();
-        Members.await("a mark after the record", () -> endsWithMark(cluster, index));
+        await("a mark after the record", () -> endsWithMark(cluster, index));
         stopInOneTerm(cluster);
         long record = indexOf(live(1), RECORD);
         for (int n = 1; n <= 3; n++) {
@@ -130,7 +131,7 @@ final class MemberDirectories {
         for (int i = RECORD + 1; i < ALL_RECORDS; i++) {
             cluster.append(LOG, i, RECORD_BYTES);
         }
-        Members.await("a mark at the end", () -> endsWithMark(cluster, 0));
+        await("a mark at the end", () -> endsWithMark(cluster, 0));
         cluster.snapshot();
         stopInOneTerm(cluster);
         for (int n = 1; n <= 2; n++) {

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -117,8 +118,7 @@ class PeerRepairTest {
         cluster.stop(2, 3);
         record(1, 5).flip();
         // A leader would be asked last.
-        Members.await(
-                "n1 knows no leader", () -> cluster.walnut.status().leaderId().isEmpty());
+        await("n1 knows no leader", () -> cluster.walnut.status().leaderId().isEmpty());
 
         int code = Main.commandLine()
                 .execute(
@@ -178,13 +178,12 @@ class PeerRepairTest {
 
         Files.delete(snapshots);
         Files.move(aside, snapshots);
-        Members.await(
-                "its vote", () -> cluster.member(1).health().missingEntries().isEmpty());
+        await("its vote", () -> cluster.member(1).health().missingEntries().isEmpty());
         assertThat(cluster.member(1).storage().damagedPlaces()).isPositive();
     }
 
     private void awaitLost() throws InterruptedException {
-        Members.await(
+        await(
                 "all know of the loss",
                 () -> IntStream.of(1, 2, 3)
                         .allMatch(n -> cluster.member(n).storage().lostRanges() == 1));
@@ -332,13 +331,13 @@ class PeerRepairTest {
     @Tag("slow")
     void theLastMemberOfAShrunkClusterRefusesADamagedLog() throws Exception {
         for (String id : List.of("n3", "n2")) {
-            Members.await(
+            await(
                     "the removal",
                     () -> Main.commandLine()
                                     .execute("cluster", "remove", id, "--endpoints", cluster.members.endpoints())
                             == 0);
         }
-        Members.await(
+        await(
                 "a snapshot",
                 () -> cluster.member(1).latestSnapshot()
                         >= cluster.member(1).division().getRaftConf().getLogEntryIndex() - 2);

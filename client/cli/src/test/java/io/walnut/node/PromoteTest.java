@@ -1,6 +1,7 @@
 package io.walnut.node;
 
 import static io.walnut.node.LogContractTest.record;
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -119,7 +120,7 @@ class PromoteTest {
             AtomicInteger votesAsked = new AtomicInteger();
             members.start(2, written(2), counting(votesAsked));
             members.start(3, written(3), counting(votesAsked));
-            Members.await(
+            await(
                     "several elections",
                     () -> votesAsked.get() >= 6 || members.health(2).ready());
             assertThat(members.health(2).reason()).contains("waits for the promoted or restored records");
@@ -140,7 +141,7 @@ class PromoteTest {
             members.start(1, written(1));
             members.start(
                     3, members.config(3, written(3).clusterId(), data.resolveSibling("wiped")), counting(votesAsked));
-            Members.await(
+            await(
                     "several elections",
                     () -> votesAsked.get() >= 3 || members.health(1).ready());
             assertThat(members.health(1).reason()).isEqualTo("no leader is known");
@@ -168,7 +169,7 @@ class PromoteTest {
         withSnapshots.put("snapshot.every", "1s");
         try (Walnut walnut = EmbeddedWalnut.open(data, withSnapshots, Walnut.builder())) {
             assertThat(LogContractTest.values(walnut.read("orders", 0))).isEqualTo(expected);
-            Members.await("a snapshot has an index file", () -> {
+            await("a snapshot has an index file", () -> {
                 expected.add("order " + expected.size());
                 walnut.append("orders", record(expected.getLast()));
                 return MemberIndexFiles.areInASnapshot(data);

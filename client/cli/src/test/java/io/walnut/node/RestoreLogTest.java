@@ -3,6 +3,7 @@ package io.walnut.node;
 import static io.walnut.node.BackupTest.json;
 import static io.walnut.node.BackupTest.run;
 import static io.walnut.node.LogContractTest.record;
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -168,7 +169,7 @@ class RestoreLogTest {
         assertThat(walnut.cursor("state-again", "billing")).hasValue(700);
         assertThat(restore(1, "state", "state-again")).contains("overwrites nothing");
         run(0, "cluster", "hash", "--endpoints", cluster.endpoints());
-        Members.await("the audit log has the import", () -> audited().contains("to_offset: 1004"));
+        await("the audit log has the import", () -> audited().contains("to_offset: 1004"));
         assertThat(audited()).doesNotContain("secret");
     }
 

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.cli.cluster.ClusterHash;
@@ -91,7 +92,7 @@ final class StorageCluster implements AutoCloseable {
 
     /** The long election timeout keeps the leader on a busy machine. Members without one need not wait for it. */
     void awaitReady() throws InterruptedException {
-        Members.await("all are ready", () -> {
+        await("all are ready", () -> {
             running.keySet().stream()
                     .map(this::member)
                     .filter(member -> member.health().missingEntries().isEmpty())
@@ -104,7 +105,7 @@ final class StorageCluster implements AutoCloseable {
     /** Returns the hashes once every member has answered, which it cannot during an election or with a damaged record. */
     ClusterHash hash() throws InterruptedException {
         AtomicReference<ClusterHash> last = new AtomicReference<>();
-        Members.await("all members have a hash", () -> {
+        await("all members have a hash", () -> {
             ClusterHash hash = ClusterHash.of(walnut);
             last.set(hash);
             return hash.members().stream().allMatch(member -> member.failure() == null);
@@ -128,7 +129,7 @@ final class StorageCluster implements AutoCloseable {
 
     /** Waits until all members have applied everything, and know that of each other. */
     void settle() throws InterruptedException {
-        Members.await("all have applied everything", () -> {
+        await("all have applied everything", () -> {
             List<RaftGroupNode> all =
                     running.keySet().stream().map(this::member).toList();
             long last = all.stream()
@@ -155,7 +156,7 @@ final class StorageCluster implements AutoCloseable {
     void assertHeals(String hash) throws Exception {
         awaitReady();
         var _ = storage().scrub();
-        Members.await(
+        await(
                 "no damage",
                 () -> running.keySet().stream()
                         .allMatch(n -> member(n).storage().damagedPlaces() == 0));

@@ -3,6 +3,7 @@ package io.walnut.node;
 import static io.walnut.node.BackupTest.json;
 import static io.walnut.node.BackupTest.run;
 import static io.walnut.node.RestoreLogTest.content;
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -97,7 +98,7 @@ class TieredBackupTest {
         long end = client.alter("orders", LogSettings.UNCHANGED.withKeepLocal(Duration.ofMillis(1)))
                 .log()
                 .endOffset();
-        Members.await("the log is archived", () -> client.details("orders").archivedEndOffset() == end);
+        await("the log is archived", () -> client.details("orders").archivedEndOffset() == end);
     }
 
     private JsonNode backUp() throws IOException {
@@ -149,8 +150,7 @@ class TieredBackupTest {
             assertThat(content(client, "orders")).isEqualTo(records);
 
             run(0, "backup", "restore-log", backups, "orders", "--as=again", "--endpoints", target.endpoints());
-            Members.await(
-                    "the new log is archived", () -> client.details("again").archivedEndOffset() == 5);
+            await("the new log is archived", () -> client.details("again").archivedEndOffset() == 5);
             assertThat(content(client, "again")).isEqualTo(records);
             run(
                     0,
@@ -199,7 +199,7 @@ class TieredBackupTest {
             Path own = restoreAndStart(target);
             assertThat(content(client, "orders")).isEqualTo(records);
             client.delete("orders");
-            Members.await("the copies are deleted", () -> filesIn(own).isEmpty());
+            await("the copies are deleted", () -> filesIn(own).isEmpty());
         }
         assertThat(filesIn(original)).isEqualTo(packs).isNotEmpty();
 
@@ -215,7 +215,7 @@ class TieredBackupTest {
                 .get("endpoints")
                 .asText();
         walnut.delete("orders");
-        Members.await("the originals are deleted", () -> filesIn(original).isEmpty());
+        await("the originals are deleted", () -> filesIn(original).isEmpty());
         try (Members copy = new Members(2);
                 Walnut client = Walnut.connect(endpoints)) {
             for (int n = 1; n <= 2; n++) {
@@ -329,7 +329,7 @@ class TieredBackupTest {
         source.start(1, source.config(1, "test", directory.resolve("n1"), Map.of()));
 
         source.awaitReady();
-        Members.await(
+        await(
                 "the WAL is released",
                 () -> walnut.status()
                         .disk()

@@ -1,5 +1,6 @@
 package io.walnut.node.grpc;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -19,7 +20,6 @@ import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.net.FreePorts;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.service.Batches;
 import io.walnut.node.service.FakeLogs;
@@ -142,7 +142,7 @@ class ClientPortTest {
     }
 
     private void awaitExpulsion() {
-        LoopbackCluster.await(
+        await(
                 "a connection is closed for its memory",
                 () -> metrics.refusals.getCount() > 0
                         && metrics.registry()
@@ -154,12 +154,12 @@ class ClientPortTest {
     @Test
     void aCallBeyondTheLimitIsRefused() throws Exception {
         var open = Stream.generate(() -> tail(greedy, 100)).limit(CALLS).toList();
-        LoopbackCluster.await("the tails", () -> metrics.tails.sum() == CALLS + 1);
+        await("the tails", () -> metrics.tails.sum() == CALLS + 1);
 
         assertThat(tail(greedy, 1).get()).asString().contains("RESOURCE_EXHAUSTED", "limits.connection-calls");
         assertThat(open).noneMatch(CompletableFuture::isDone);
         greedy.shutdownNow();
-        LoopbackCluster.await("their end", () -> metrics.tails.sum() == 1);
+        await("their end", () -> metrics.tails.sum() == 1);
     }
 
     /** Begins calls on a connection that reads no answers. Each sends a message, or the beginning of a longer one, and then some zeros. */
@@ -319,7 +319,7 @@ class ClientPortTest {
                 .build();
         for (int i = 0; i < 3; i++) { // one after the other, so that no incomplete requests add up
             int earlier = i;
-            LoopbackCluster.await("the earlier ones wait", () -> barrier.getNumberOfDependents() == earlier);
+            await("the earlier ones wait", () -> barrier.getNumberOfDependents() == earlier);
             var _ = call(greedy, LogServiceGrpc.getAppendStreamMethod(), large, 1);
         }
         awaitExpulsion();
@@ -334,9 +334,9 @@ class ClientPortTest {
                 LogServiceGrpc.getAppendStreamMethod(),
                 BATCH.toBuilder().setLog("unknown").build(),
                 1);
-        LoopbackCluster.await("the request counts", () -> heldBytes() > 90_000);
+        await("the request counts", () -> heldBytes() > 90_000);
         barrier.complete(0);
-        LoopbackCluster.await("it counts no longer", () -> heldBytes() < 20_000);
+        await("it counts no longer", () -> heldBytes() < 20_000);
     }
 
     private long heldBytes() {

@@ -1,5 +1,6 @@
 package io.walnut.node.grpc;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -10,7 +11,6 @@ import io.grpc.health.v1.HealthGrpc;
 import io.grpc.stub.MetadataUtils;
 import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.SecureCluster;
 import io.walnut.node.service.FakeLogs;
@@ -53,7 +53,7 @@ class ClientTokenTest {
             }
 
             files.access(permissions);
-            LoopbackCluster.await("the connection is closed", () -> {
+            await("the connection is closed", () -> {
                 aheadSeconds.addAndGet(11);
                 return metrics.registry()
                         .gauge("walnut_connections_open")

@@ -1,7 +1,6 @@
 package io.walnut.node.raft;
 
 import static java.util.Objects.requireNonNull;
-import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.state.Applied;
@@ -161,16 +160,7 @@ public final class LoopbackCluster implements AutoCloseable {
     }
 
     public static void await(String what, BooleanSupplier condition) {
-        long end = System.nanoTime() + DEADLINE.toNanos();
-        while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime()).as("deadline for: " + what).isLessThan(end);
-            try {
-                TimeUnit.MILLISECONDS.sleep(5);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new IllegalStateException(e);
-            }
-        }
+        io.walnut.testing.Await.await(what, condition::getAsBoolean);
     }
 
     static int freePort() throws IOException {

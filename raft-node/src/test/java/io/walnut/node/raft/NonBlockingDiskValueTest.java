@@ -1,11 +1,10 @@
 package io.walnut.node.raft;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 
 class NonBlockingDiskValueTest {
@@ -27,13 +26,5 @@ class NonBlockingDiskValueTest {
 
         answers.release(Integer.MAX_VALUE);
         await(() -> probe.latest().orElseThrow() > 2);
-    }
-
-    private static void await(BooleanSupplier condition) throws InterruptedException {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime()).as("deadline").isLessThan(deadline);
-            TimeUnit.MILLISECONDS.sleep(10);
-        }
     }
 }

@@ -1,6 +1,7 @@
 package io.walnut.node.raft;
 
 import static io.walnut.node.raft.PrivateFields.read;
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
@@ -26,7 +27,7 @@ class PauseTest {
                 reportPause(cluster.node(id), TimeDuration.valueOf(1, TimeUnit.DAYS));
             }
             // Ratis only queues the step-down. A command that overtakes it has an unknown outcome.
-            LoopbackCluster.await("a new term", () -> leader.status().term() > term);
+            await("a new term", () -> leader.status().term() > term);
             cluster.submit("after");
             cluster.awaitEqual();
             assertThat(cluster.failures()).isEmpty();

@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.raft.transport.wire.Lane;
@@ -48,7 +49,7 @@ class RefusedEntriesTest {
             for (String id : List.of("n3", "n2", "n1")) {
                 cluster.start(id);
             }
-            LoopbackCluster.await("the leader has gone back", askedAgain::get);
+            await("the leader has gone back", askedAgain::get);
 
             assertThat(cluster.node(cluster.awaitLeader())
                             .status()

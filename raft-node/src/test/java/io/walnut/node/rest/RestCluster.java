@@ -1,6 +1,6 @@
 package io.walnut.node.rest;
 
-import static io.walnut.node.raft.LoopbackCluster.await;
+import static io.walnut.testing.Await.await;
 
 import io.walnut.client.Walnut;
 import io.walnut.node.Node;

@@ -1,6 +1,6 @@
 package io.walnut.node.rest;
 
-import static io.walnut.node.raft.LoopbackCluster.await;
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,10 +1,10 @@
 package io.walnut.node.security;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.walnut.client.Walnut;
-import io.walnut.node.raft.LoopbackCluster;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
@@ -53,20 +53,19 @@ class AccessCopiesTest {
             var with = cluster.start(2, Map.of());
             cluster.start(3, Map.of());
 
-            LoopbackCluster.await("the probe", () -> without.health().reason().contains("has no access file"));
-            LoopbackCluster.await(
+            await("the probe", () -> without.health().reason().contains("has no access file"));
+            await(
                     "the status",
                     () -> walnut.status("127.0.0.1:" + cluster.port(1, "client"))
                             .notReady()
                             .contains("has no access file"));
-            LoopbackCluster.await(
+            await(
                     "the metric",
                     () -> assertDoesNotThrow(() -> SecureCluster.get(
                                     cluster.socket(cluster.issue("admin:root"), "http"), "/metrics", ""))
                             .contains("\nwalnut_access_file_differs 1"));
-            LoopbackCluster.await(
-                    "the alarm", () -> with.health().alarms().toString().contains("security"));
-            LoopbackCluster.await("the others are ready", () -> with.health().ready());
+            await("the alarm", () -> with.health().alarms().toString().contains("security"));
+            await("the others are ready", () -> with.health().ready());
         }
     }
 }

@@ -1,5 +1,6 @@
 package io.walnut.node.security;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -22,7 +23,6 @@ import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.CreateLogRequest;
@@ -330,9 +330,7 @@ class PermissionMatrixTest {
         assertThat(page.getLogsList()).extracting(log -> log.getName()).containsExactly("l/abc", "l/c");
         assertThat(page.getMore()).isTrue();
 
-        LoopbackCluster.await(
-                "the status names the oldest log",
-                () -> admin.status().toString().contains("theirs/oldest"));
+        await("the status names the oldest log", () -> admin.status().toString().contains("theirs/oldest"));
         assertThat(call(cluster.channel(lister), "", "Status", "").answers)
                 .singleElement()
                 .asString()
@@ -378,8 +376,7 @@ class PermissionMatrixTest {
                                 .build())
                         .build());
 
-        LoopbackCluster.await(
-                "the whole line", () -> cluster.audit(1).lines().anyMatch(line -> line.matches(".*padded.*}")));
+        await("the whole line", () -> cluster.audit(1).lines().anyMatch(line -> line.matches(".*padded.*}")));
         assertThat(cluster.audit(1).lines())
                 .filteredOn(line -> line.contains("admin:padder"))
                 .singleElement()

@@ -1,5 +1,6 @@
 package io.walnut.node.security;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -9,7 +10,6 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.pem.Pem;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -79,7 +79,7 @@ class ReloadTest {
                         }
                     }
                     int reloads = step;
-                    LoopbackCluster.await(
+                    await(
                             "reload " + step,
                             () -> IntStream.rangeClosed(1, 3)
                                     .allMatch(n -> cluster.audit(n)
@@ -89,7 +89,7 @@ class ReloadTest {
                                                     .count()
                                             >= reloads));
                 }
-                LoopbackCluster.await(
+                await(
                         "the client's old connection is closed",
                         () -> IntStream.rangeClosed(1, 3)
                                 .anyMatch(n -> cluster.audit(n).contains("'CN=admin:root' has no valid chain")));
@@ -135,7 +135,7 @@ class ReloadTest {
             cluster.awaitAudit(1, "admin:former is revoked");
             token.set("second-secret");
             cluster.access(access.formatted("client:b", AccessRules.sha256("second-secret"), "admin:former"));
-            LoopbackCluster.await(
+            await(
                     "the second reload",
                     () -> cluster.audit(1)
                                     .lines()

@@ -1,5 +1,6 @@
 package io.walnut.node.security;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -19,7 +20,6 @@ import com.sun.net.httpserver.HttpsServer;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.pem.Pem;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -127,7 +127,7 @@ class RemoteKeySetTest {
         access.poll();
         access.poll();
         RemoteKeySet keys = Objects.requireNonNull(access.rules().remoteKeys());
-        LoopbackCluster.await("the fetch ends", () -> !keys.isFetching());
+        await("the fetch ends", () -> !keys.isFetching());
     }
 
     private Caller caller(AccessControl access, ECKey key) throws Exception {
@@ -195,7 +195,7 @@ class RemoteKeySetTest {
         try (AccessControl access = start()) {
             bodyAllowed = new CompletableFuture<>();
             now = now.plus(RemoteKeySet.REFRESH_INTERVAL);
-            LoopbackCluster.await("the second request", () -> requests.get() == 2);
+            await("the second request", () -> requests.get() == 2);
             body = new JWKSet(second).toString();
             assertRefused(access, second, true);
             assertThat(caller(access, first).who()).hasToString("client:orders");

@@ -1,5 +1,6 @@
 package io.walnut.node.security;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
@@ -12,7 +13,6 @@ import io.walnut.node.Node;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.net.FreePorts;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.pem.Pem;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -186,7 +186,7 @@ public final class SecureCluster implements AutoCloseable {
     }
 
     public void awaitAudit(int n, String text) {
-        LoopbackCluster.await("the audit log has " + text, () -> audit(n).contains(text));
+        await("the audit log has " + text, () -> audit(n).contains(text));
     }
 
     @Override

@@ -1,9 +1,9 @@
 package io.walnut.node.service;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.wal.logs.Command;
@@ -39,7 +39,7 @@ class StateOnDemandTest {
         for (RaftOptions each : options) {
             members.add(new ServedMember(each));
         }
-        LoopbackCluster.await(
+        await(
                 "a leader hears both followers",
                 () -> members.stream()
                         .anyMatch(member -> member.group.followers().size() == 2));
@@ -52,8 +52,7 @@ class StateOnDemandTest {
         RaftOptions follower = options.get(other);
 
         members.remove(other).close();
-        LoopbackCluster.await(
-                "the leader misses a follower", () -> first.group.followers().size() == 1);
+        await("the leader misses a follower", () -> first.group.followers().size() == 1);
         assertThatThrownBy(() -> first.leader.requireStateVersion(3))
                 .hasFieldOrPropertyWithValue("code", Code.UNAVAILABLE)
                 .hasMessageContaining("node " + follower.nodeId() + " has not reported");
@@ -67,15 +66,14 @@ class StateOnDemandTest {
                                         .build())
                                 .build()
                         : answer)))));
-        LoopbackCluster.await(
-                "the follower is back", () -> first.group.followers().size() == 2);
+        await("the follower is back", () -> first.group.followers().size() == 2);
         assertThatThrownBy(() -> first.leader.requireStateVersion(3))
                 .hasFieldOrPropertyWithValue("code", Code.REFUSED)
                 .hasMessageContaining("node " + follower.nodeId() + " runs an older release");
         assertThat(first.replica.stateVersion()).isLessThan(3);
 
         old.set(false);
-        LoopbackCluster.await(
+        await(
                 "the follower is upgraded",
                 () -> first.group.followers().values().stream().allMatch(fields -> fields.stateVersion() > 2));
         first.leader.requireStateVersion(3);
@@ -83,7 +81,7 @@ class StateOnDemandTest {
         assertThatThrownBy(() -> first.leader.requireStateVersion(4)).hasMessageContaining("walnut upgrade finalize");
 
         old.set(true);
-        LoopbackCluster.await(
+        await(
                 "the follower is rolled back",
                 () -> first.group.followers().values().stream().anyMatch(fields -> fields.stateVersion() == 2));
         for (int i = 0; i < 20; i++) {
@@ -93,7 +91,6 @@ class StateOnDemandTest {
                 .as("it gets no entries")
                 .isZero();
         old.set(false);
-        LoopbackCluster.await(
-                "it catches up", () -> members.getLast().group.logs().size() == 20);
+        await("it catches up", () -> members.getLast().group.logs().size() == 20);
     }
 }

@@ -1,6 +1,6 @@
 package io.walnut.node.service;
 
-import static io.walnut.node.raft.LoopbackCluster.await;
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.raft.RaftGroupNode;

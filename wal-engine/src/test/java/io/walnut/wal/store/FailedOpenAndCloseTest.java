@@ -1,5 +1,6 @@
 package io.walnut.wal.store;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.wal.Durability;
@@ -69,7 +70,7 @@ class FailedOpenAndCloseTest {
             caller.join();
 
             String when = fault + " at operation " + nth;
-            Logs.await("all threads have ended after " + when, () -> threads.activeCount() == 0);
+            await("all threads have ended after " + when, () -> threads.activeCount() == 0);
             untilFault.updateAndGet(left -> left > 0 ? Integer.MAX_VALUE : left);
             assertThat(storage.open).as(when).isEmpty();
             assertThat(storage.closed).as(when).isTrue();

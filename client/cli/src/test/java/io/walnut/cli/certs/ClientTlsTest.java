@@ -1,5 +1,6 @@
 package io.walnut.cli.certs;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -23,7 +24,6 @@ import io.walnut.client.Record;
 import io.walnut.client.Tls;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.StatusRequest;
 import io.walnut.protocol.v1.StatusResponse;
@@ -230,7 +230,7 @@ class ClientTlsTest {
     }
 
     private static void awaitSeen(Walnut walnut, String caller) throws Exception {
-        LoopbackCluster.await(caller, () -> walnut.status().nodeId().equals(caller));
+        await(caller, () -> walnut.status().nodeId().equals(caller));
     }
 
     /** A call that ran into its deadline would fail with another type. */

@@ -1,15 +1,14 @@
 package io.walnut.cli.local;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.net.http.HttpClient;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -81,11 +80,11 @@ class NodeProcessTest {
 
         NodeProcess found = new NodeProcess(layout, http);
 
-        awaitTrue(
+        await(
                 "it is found",
                 () -> found.running().filter(process -> process.pid() == pid).isPresent());
         found.kill();
-        awaitTrue("it is gone", () -> found.running().isEmpty());
+        await("it is gone", () -> found.running().isEmpty());
     }
 
     @Test
@@ -97,7 +96,7 @@ class NodeProcessTest {
         Files.copy(moved.resolve("node.log"), copy.resolve("node.log"));
 
         NodeProcess found = create(new NodeLayout("n1", moved, moved, "127.0.0.1", 1, 2, 3, IDLE));
-        awaitTrue("it is found", () -> found.running().isPresent());
+        await("it is found", () -> found.running().isPresent());
         assertThat(create(new NodeLayout("n1", copy, copy, "127.0.0.1", 1, 2, 3, IDLE))
                         .running())
                 .isEmpty();
@@ -120,7 +119,7 @@ class NodeProcessTest {
         node.start(List.of(), Map.of());
         long pid = node.running().orElseThrow().pid();
 
-        awaitTrue("the node leads a session", () -> session(pid) == pid);
+        await("the node leads a session", () -> session(pid) == pid);
         assertThat(session(ProcessHandle.current().pid())).isNotEqualTo(pid);
     }
 
@@ -132,19 +131,11 @@ class NodeProcessTest {
 
     private static void awaitSleep(NodeLayout layout) throws Exception {
         long pid = Long.parseLong(Files.readString(layout.pidFile()).strip());
-        awaitTrue(
+        await(
                 "the launcher has become sleep",
                 () -> ProcessHandle.of(pid)
                         .flatMap(handle -> handle.info().commandLine())
                         .orElse("")
                         .endsWith("sleep 60"));
-    }
-
-    private static void awaitTrue(String what, Callable<Boolean> condition) throws Exception {
-        long end = System.nanoTime() + Duration.ofSeconds(20).toNanos();
-        while (!condition.call()) {
-            assertThat(System.nanoTime()).as(what).isLessThan(end);
-            Thread.sleep(10);
-        }
     }
 }

@@ -1,5 +1,6 @@
 package io.walnut.cli.local;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
@@ -12,7 +13,6 @@ import io.walnut.client.WalnutException;
 import io.walnut.client.Worker;
 import io.walnut.node.Main;
 import io.walnut.node.net.FreePorts;
-import io.walnut.node.raft.LoopbackCluster;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -83,8 +83,7 @@ class UpWithTlsTest {
                 assertThat(worker.offsetAt("in", Instant.EPOCH)).isZero();
                 try (Worker _ =
                         worker.worker("g", List.of("in")).start((_, _) -> List.of(LogAppend.to("out", RECORD)))) {
-                    LoopbackCluster.await(
-                            "the worker's results", () -> admin.describe("out").endOffset() > 0);
+                    await("the worker's results", () -> admin.describe("out").endOffset() > 0);
                 }
             }
             assertThat(walnut(

@@ -1,5 +1,6 @@
 package io.walnut.cli.logging;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -14,7 +15,6 @@ import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.joran.spi.JoranException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.support.LogControl;
 import io.walnut.text.Printable;
 import java.io.IOException;
@@ -132,7 +132,7 @@ class LoggingTest {
             assertThat(levels.list().getFirst().until()).isPresent();
         }
 
-        LoopbackCluster.await("the level returns", own::isInfoEnabled);
+        await("the level returns", own::isInfoEnabled);
 
         assertThat(levels.list()).extracting(LogControl.State::level).containsExactly("info", "info");
         assertThat(recent()).anyMatch(line -> line.contains("logger=walnut level=error until="));

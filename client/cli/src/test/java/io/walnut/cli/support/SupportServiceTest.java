@@ -1,5 +1,6 @@
 package io.walnut.cli.support;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -13,7 +14,6 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.Main;
 import io.walnut.node.net.FreePorts;
-import io.walnut.node.raft.LoopbackCluster;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -203,7 +203,7 @@ class SupportServiceTest {
             messages.add(new ObjectMapper().readTree(line).path("message").asText());
         }
         assertThat(messages).anyMatch(message -> message.startsWith("logger=walnut level=warn until="));
-        LoopbackCluster.await(
+        await(
                 "the change is audited",
                 () -> read(MISPLACED_TOKEN + "/audit.log")
                         .lines()

@@ -1,5 +1,6 @@
 package io.walnut.cli.takeover;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -15,7 +16,6 @@ import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.EffectiveConfig;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.net.FreePorts;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.bootstrap.Promotion;
 import io.walnut.node.raft.bootstrap.Takeover;
@@ -79,11 +79,11 @@ class TakeoverTest {
                 long offset = walnut.append("orders", Record.of(value.getBytes(UTF_8)))
                         .firstOffset();
                 long committed = walnut.status().commitIndex();
-                LoopbackCluster.await(
+                await(
                         "the standby has the record",
                         () -> walnut.status(endpoint(1)).appliedIndex() >= committed);
                 if (offset == 0) {
-                    LoopbackCluster.await("the standby has an index file", () -> hasIndexFile());
+                    await("the standby has an index file", () -> hasIndexFile());
                     run(0, List.of("cluster", "snapshot", "--endpoints", endpoint(0)));
                 }
             }

@@ -1,5 +1,6 @@
 package io.walnut.node.client;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -7,7 +8,6 @@ import io.walnut.cli.WalnutCli;
 import io.walnut.cli.output.ExitCode;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.Walnut;
-import io.walnut.node.raft.LoopbackCluster;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
@@ -67,7 +67,7 @@ class CommandLineCountsTest extends WithNode {
         walnut.commitCursor("aging", "behind", 0);
         walnut.commitCursor("aging", "done", 1);
 
-        LoopbackCluster.await(
+        await(
                 "the record is a second old",
                 () -> run(ExitCode.OK, "", "cursor ls aging --output jsonl")
                         .matches("(?s).*\"lag_seconds\":[1-9]\\d*}.*\"lag_seconds\":0}\\s*"));

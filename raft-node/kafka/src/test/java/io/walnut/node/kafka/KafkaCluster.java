@@ -1,10 +1,11 @@
 package io.walnut.node.kafka;
 
+import static io.walnut.testing.Await.await;
+
 import io.walnut.client.Walnut;
 import io.walnut.node.Node;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.net.FreePorts;
-import io.walnut.node.raft.LoopbackCluster;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -77,7 +78,7 @@ public final class KafkaCluster implements AutoCloseable {
     }
 
     public void awaitReady() {
-        LoopbackCluster.await(
+        await(
                 "all running nodes are ready",
                 () -> running.values().stream().allMatch(node -> node.health().ready()));
     }
@@ -85,7 +86,7 @@ public final class KafkaCluster implements AutoCloseable {
     /** Waits for a leader, and returns its number. */
     public int leader() {
         AtomicInteger leader = new AtomicInteger();
-        LoopbackCluster.await("there is a leader", () -> {
+        await("there is a leader", () -> {
             leader.set(running.keySet().stream()
                     .filter(n -> metric(n, "walnut_is_leader") == 1)
                     .findAny()
@@ -146,7 +147,7 @@ public final class KafkaCluster implements AutoCloseable {
     /** Polls until at least {@code count} records have arrived. */
     public static List<ConsumerRecord<String, String>> poll(KafkaConsumer<String, String> consumer, int count) {
         List<ConsumerRecord<String, String>> records = new ArrayList<>();
-        LoopbackCluster.await(count + " records have arrived", () -> {
+        await(count + " records have arrived", () -> {
             consumer.poll(Duration.ofMillis(50)).forEach(records::add);
             return records.size() >= count;
         });

@@ -1,5 +1,6 @@
 package io.walnut.node.http.api;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -7,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.hash.Hashing;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.security.SecureCluster;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -127,7 +127,7 @@ class ApiPermissionsTest {
                         .asText())
                 .isEqualTo("own/b");
 
-        LoopbackCluster.await(
+        await(
                 "the disk is measured",
                 () -> get("admin:root", "explain/disk", "").body().contains("log 'theirs' keeps"));
         assertThat(get("client:reader", "explain/disk", "").body()).doesNotContain("theirs");
@@ -136,7 +136,7 @@ class ApiPermissionsTest {
 
     @Test
     void lagNamesOnlyTheLogsThatTheCallerMayDescribe() throws Exception {
-        LoopbackCluster.await(
+        await(
                 "all cursors are measured",
                 () -> get("admin:root", "cursors", "").ok().get("cursors").size() == 5);
 

@@ -1,9 +1,9 @@
 package io.walnut.node.http.api;
 
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
@@ -102,8 +102,7 @@ class ApiTest {
         } finally {
             disk.countDown();
         }
-        LoopbackCluster.await(
-                "the slots are free again", () -> api.answer(new Get("slow")).status() == 200);
+        await("the slots are free again", () -> api.answer(new Get("slow")).status() == 200);
     }
 
     @Test
@@ -118,8 +117,7 @@ class ApiTest {
 
         connections.getFirst().complete(true);
 
-        LoopbackCluster.await(
-                "the slot is free again", () -> api.answer(new Get("echo")).status() == 200);
+        await("the slot is free again", () -> api.answer(new Get("echo")).status() == 200);
     }
 
     @Test

@@ -1,11 +1,11 @@
 package io.walnut.node.raft.snapshot;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.walnut.node.raft.GroupStorage;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.raft.RecordingState;
 import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.ReplicatedState;
@@ -269,7 +269,7 @@ class SnapshotStoreTest {
                     reloading.completeExceptionally(e);
                 }
             });
-            LoopbackCluster.await(
+            await(
                     "the applying thread waits or has ended",
                     () -> applying.getState() == Thread.State.WAITING || reloading.isDone());
             snapshots.afterInstall();
@@ -396,7 +396,7 @@ class SnapshotStoreTest {
             long lsn = wal.enqueue(Batch.of(2 << 8, ByteBuffer.wrap(text)));
             state.apply(lsn, ByteBuffer.wrap(text));
         }
-        LoopbackCluster.await("durable", () -> wal.durableLsn() == wal.endLsn());
+        await("durable", () -> wal.durableLsn() == wal.endLsn());
     }
 
     private SnapshotStore reopened() throws IOException {

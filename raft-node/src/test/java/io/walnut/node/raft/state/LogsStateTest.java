@@ -1,9 +1,9 @@
 package io.walnut.node.raft.state;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogIndex;
 import java.io.ByteArrayInputStream;
@@ -32,7 +32,7 @@ class LogsStateTest {
                 if (pos == 0) {
                     assertThat(state.neededLsn()).isZero();
                     reader.start();
-                    LoopbackCluster.await("the reader waits", () -> reader.getState() == Thread.State.WAITING);
+                    await("the reader waits", () -> reader.getState() == Thread.State.WAITING);
                 }
                 return super.read(target, from, length);
             }

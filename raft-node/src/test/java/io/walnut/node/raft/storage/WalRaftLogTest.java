@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.raft.GatedStorage;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
+import io.walnut.testing.Await;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalOptions;
@@ -282,8 +282,8 @@ public class WalRaftLogTest {
         disk.fail();
         CompletableFuture<Long> future = append(entry(TERM, 0));
         assertThat(failure(future)).isNotNull();
-        LoopbackCluster.await("the state machine hears of it", () -> !failures.isEmpty());
-        LoopbackCluster.await("the log closes", () -> !log.isOpened());
+        Await.await("the state machine hears of it", () -> !failures.isEmpty());
+        Await.await("the log closes", () -> !log.isOpened());
         assertThat(log.getFlushIndex()).isEqualTo(RaftLog.INVALID_LOG_INDEX);
         assertThatThrownBy(() -> append(entry(TERM, 1))).isInstanceOf(RuntimeException.class);
         assertThat(failures).as("reported once").hasSize(1);
@@ -301,7 +301,7 @@ public class WalRaftLogTest {
                 .daemon()
                 .start(() ->
                         other.complete(log.append(entries(TERM + 1, 15, 17)).getFirst()));
-        LoopbackCluster.await("the truncation waits for the disk", () -> appending.getState() == Thread.State.WAITING);
+        Await.await("the truncation waits for the disk", () -> appending.getState() == Thread.State.WAITING);
         disk.release();
 
         assertThat(other.get(10, TimeUnit.SECONDS).get(10, TimeUnit.SECONDS)).isEqualTo(16);
@@ -316,7 +316,7 @@ public class WalRaftLogTest {
         CompletableFuture<Long> below = log.append(entries(TERM, 1, 11)).getFirst();
         CompletableFuture<Long> above = log.append(entries(TERM, 11, 21)).getFirst();
         Thread truncating = Thread.ofPlatform().daemon().start(() -> log.truncate(15));
-        LoopbackCluster.await("the truncation waits for the disk", () -> truncating.getState() == Thread.State.WAITING);
+        Await.await("the truncation waits for the disk", () -> truncating.getState() == Thread.State.WAITING);
         disk.release();
 
         assertThat(below.get(10, TimeUnit.SECONDS)).isEqualTo(10);
@@ -459,7 +459,7 @@ public class WalRaftLogTest {
         Thread appending = Thread.ofPlatform()
                 .daemon()
                 .start(() -> other.complete(log.append(entries(TERM + 1, 6, 8)).getFirst()));
-        LoopbackCluster.await("the truncation waits for the disk", () -> appending.getState() == Thread.State.WAITING);
+        Await.await("the truncation waits for the disk", () -> appending.getState() == Thread.State.WAITING);
         disk.release();
 
         assertThat(failure(other.get(10, TimeUnit.SECONDS))).isNotNull();
@@ -493,13 +493,13 @@ public class WalRaftLogTest {
         disk.hold();
         log.append(entries(TERM, 1, 21));
         Thread truncating = Thread.ofPlatform().daemon().start(() -> log.truncate(15));
-        LoopbackCluster.await("the truncation waits for the disk", () -> truncating.getState() == Thread.State.WAITING);
+        Await.await("the truncation waits for the disk", () -> truncating.getState() == Thread.State.WAITING);
         disk.fail();
         truncating.join();
 
         assertThat(wal.durableLsn()).isEqualTo(1);
         assertThat(log.getFlushIndex()).isZero();
-        LoopbackCluster.await("the state machine hears of it", () -> !failures.isEmpty());
+        Await.await("the state machine hears of it", () -> !failures.isEmpty());
     }
 
     // ---- commit
@@ -580,7 +580,7 @@ public class WalRaftLogTest {
         snapshots.floor = 3;
         log.append(entries(TERM, 0, 10)).getFirst().get(10, TimeUnit.SECONDS);
         log.purge(5).get(10, TimeUnit.SECONDS);
-        LoopbackCluster.await("the trim", () -> wal.startLsn() == 3);
+        Await.await("the trim", () -> wal.startLsn() == 3);
         assertThat(EntryBytes.command(wal.read(3).payload())).isPresent();
     }
 
@@ -607,7 +607,7 @@ public class WalRaftLogTest {
 
         assertThat(log.purge(6).get(10, TimeUnit.SECONDS)).isEqualTo(6);
         assertThat(log.getTermIndex(6)).isEqualTo(TermIndex.valueOf(TERM, 6));
-        LoopbackCluster.await("the trim", () -> wal.startLsn() == 6);
+        Await.await("the trim", () -> wal.startLsn() == 6);
         reopen();
         assertThat(log.getStartIndex()).isEqualTo(7);
         assertThat(log.getLastEntryTermIndex()).isEqualTo(TermIndex.valueOf(TERM, 9));
@@ -807,7 +807,7 @@ public class WalRaftLogTest {
                 closing.completeExceptionally(e);
             }
         });
-        LoopbackCluster.await("the close waits for the disk", () -> closer.getState() == Thread.State.WAITING);
+        Await.await("the close waits for the disk", () -> closer.getState() == Thread.State.WAITING);
         disk.fail();
 
         assertThat(failure(closing)).isInstanceOf(WalPoisonedException.class);

@@ -1,6 +1,6 @@
 package io.walnut.node.service.group;
 
-import static io.walnut.node.raft.LoopbackCluster.await;
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Logger;

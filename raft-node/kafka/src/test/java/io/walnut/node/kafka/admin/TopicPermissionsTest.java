@@ -2,12 +2,12 @@ package io.walnut.node.kafka.admin;
 
 import static io.walnut.node.kafka.admin.TopicAdminTest.assertFails;
 import static io.walnut.node.kafka.admin.TopicAdminTest.metadata;
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.client.Walnut;
 import io.walnut.node.kafka.RawConnection;
 import io.walnut.node.net.FreePorts;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.security.SecureCluster;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -153,7 +153,7 @@ class TopicPermissionsTest {
                 assertThat(metadata(reader, topic, true).error()).isEqualTo(Errors.TOPIC_AUTHORIZATION_FAILED);
                 assertThat(metadata(owner, topic, true).error()).isEqualTo(Errors.NONE);
             }
-            LoopbackCluster.await(
+            await(
                     "the creation is audited",
                     () -> IntStream.rangeClosed(1, 3)
                             .boxed()

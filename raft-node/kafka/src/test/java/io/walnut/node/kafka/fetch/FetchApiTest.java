@@ -6,6 +6,7 @@ import static io.walnut.node.kafka.RawRequests.fetched;
 import static io.walnut.node.kafka.RawRequests.produce;
 import static io.walnut.node.kafka.RawRequests.record;
 import static io.walnut.node.kafka.RawRequests.valuesOf;
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
@@ -18,7 +19,6 @@ import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
-import io.walnut.node.raft.LoopbackCluster;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -267,7 +267,7 @@ class FetchApiTest {
         append("a");
         int follower = follower();
         try (var leader = new RawConnection(cluster.port(cluster.leader(), "kafka"))) {
-            LoopbackCluster.await(
+            await(
                     "the leader names the follower",
                     () -> assertDoesNotThrow(() ->
                                             fetch(leader, fetch(topic, 1, 1).setRackId("rack" + follower)))

@@ -1,5 +1,6 @@
 package io.walnut.node.kafka.fetch;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -10,7 +11,6 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.kafka.KafkaCluster;
-import io.walnut.node.raft.LoopbackCluster;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -125,10 +125,9 @@ class TieredClusterTest {
         try (Walnut hasty = client(cluster)) {
             append("events", "new");
             assertThat(read(walnut, "events", 1)).containsExactly("new");
-            LoopbackCluster.await(
-                    "a cold read fails", () -> failure(hasty, "events") instanceof WalnutException.ArchiveUnavailable);
+            await("a cold read fails", () -> failure(hasty, "events") instanceof WalnutException.ArchiveUnavailable);
             assertThat(readOverHttp("events")).startsWith("503").contains("archive_unavailable", "is mounted");
-            LoopbackCluster.await(
+            await(
                     "all members report an outage, and none reports damage",
                     () -> alarms(cluster, "archive") == 3 && alarms(cluster, "archive_damage") == 0);
             assertThat(walnut.details("events").archivedEndOffset()).isEqualTo(1);
@@ -144,8 +143,7 @@ class TieredClusterTest {
         assertThat(walnut.offsetAt(
                         "events", walnut.details("events").log().lastAppend().orElseThrow()))
                 .isEqualTo(1);
-        LoopbackCluster.await(
-                "the alarms have ended", () -> alarms(cluster, "archive") + alarms(cluster, "archive_damage") == 0);
+        await("the alarms have ended", () -> alarms(cluster, "archive") + alarms(cluster, "archive_damage") == 0);
     }
 
     @Test
@@ -156,11 +154,11 @@ class TieredClusterTest {
         Path packs = store.resolve("packs");
         Path away = Files.move(packs, store.resolveSibling("packs"));
         try {
-            LoopbackCluster.await("the alarms are raised", () -> alarms(cluster, "archive_damage") == 3);
+            await("the alarms are raised", () -> alarms(cluster, "archive_damage") == 3);
         } finally {
             Files.move(away, packs);
         }
-        LoopbackCluster.await("the alarms have ended", () -> alarms(cluster, "archive_damage") == 0);
+        await("the alarms have ended", () -> alarms(cluster, "archive_damage") == 0);
         assertThat(readOverHttp("missing")).startsWith("200").contains("\"archived\"", "\"next_offset\":1");
     }
 
@@ -180,7 +178,7 @@ class TieredClusterTest {
         assertThat(new ProcessBuilder("mkfifo", pack.toString()).start().waitFor())
                 .isZero();
         try (Walnut hasty = client(cluster)) {
-            LoopbackCluster.await("the tail fails", () -> {
+            await("the tail fails", () -> {
                 try (LogReader tail = hasty.tail("silent", 0)) {
                     return assertThrows(
                                     WalnutException.class, () -> tail.iterator().next())
@@ -213,17 +211,15 @@ class TieredClusterTest {
                 Walnut hasty = client(single)) {
             single.walnut().createLog("a", LogSettings.KEEP_ALL.withKeepLocal(Duration.ofMillis(1)));
             single.walnut().append("a", Record.of(new byte[1]));
-            LoopbackCluster.await(
-                    "the record is archived", () -> single.walnut().details("a").archivedEndOffset() == 1);
+            await("the record is archived", () -> single.walnut().details("a").archivedEndOffset() == 1);
             single.stop(1);
             settings.remove("tier.location");
             single.start(1);
             assertThatThrownBy(() -> single.walnut().createLog("b", LogSettings.KEEP_ALL.withKeepLocalBytes(1)))
                     .isInstanceOf(WalnutException.Refused.class)
                     .hasMessageContaining("set tier.location");
-            LoopbackCluster.await(
-                    "a cold read fails", () -> failure(hasty, "a").toString().contains("tier.location is not set"));
-            LoopbackCluster.await("the alarm is raised", () -> alarms(single, "archive") == 1);
+            await("a cold read fails", () -> failure(hasty, "a").toString().contains("tier.location is not set"));
+            await("the alarm is raised", () -> alarms(single, "archive") == 1);
         }
     }
 
@@ -258,8 +254,7 @@ class TieredClusterTest {
 
     private static void awaitArchived(String log) {
         long end = walnut.details(log).log().endOffset();
-        LoopbackCluster.await(
-                "all of " + log + " is archived", () -> walnut.details(log).archivedEndOffset() == end);
+        await("all of " + log + " is archived", () -> walnut.details(log).archivedEndOffset() == end);
     }
 
     private static List<String> read(Walnut client, String log, long from) {

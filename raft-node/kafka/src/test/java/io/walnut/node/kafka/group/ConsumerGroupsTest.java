@@ -8,7 +8,7 @@ import static io.walnut.node.kafka.group.GroupRequests.errorOf;
 import static io.walnut.node.kafka.group.GroupRequests.fetch;
 import static io.walnut.node.kafka.group.GroupRequests.get;
 import static io.walnut.node.kafka.group.GroupRequests.offsets;
-import static io.walnut.node.raft.LoopbackCluster.await;
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 

@@ -9,7 +9,7 @@ import static io.walnut.node.kafka.group.GroupRequests.get;
 import static io.walnut.node.kafka.group.GroupRequests.initRequest;
 import static io.walnut.node.kafka.group.GroupRequests.producer;
 import static io.walnut.node.kafka.group.GroupRequests.readCommitted;
-import static io.walnut.node.raft.LoopbackCluster.await;
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;

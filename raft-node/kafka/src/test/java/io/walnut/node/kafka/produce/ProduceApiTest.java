@@ -7,6 +7,7 @@ import static io.walnut.node.kafka.RawRequests.produce;
 import static io.walnut.node.kafka.RawRequests.produced;
 import static io.walnut.node.kafka.RawRequests.record;
 import static io.walnut.node.kafka.RawRequests.valuesOf;
+import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -15,7 +16,6 @@ import io.walnut.client.LogReader;
 import io.walnut.client.LogSettings;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -56,7 +56,7 @@ class ProduceApiTest {
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
         cluster = new KafkaCluster(directory, 1, Map.of());
-        LoopbackCluster.await(
+        await(
                 "a new cluster is ready for topics",
                 () -> cluster.metric(1, "walnut_state_version") == StateVersion.latest());
     }
@@ -181,8 +181,7 @@ class ProduceApiTest {
             node.send(produce(topic, 0, batch(record("k", "x".repeat(1000)))));
         }
         node.close();
-        LoopbackCluster.await(
-                "all are appended", () -> cluster.walnut().describe(topic).endOffset() == 300);
+        await("all are appended", () -> cluster.walnut().describe(topic).endOffset() == 300);
     }
 
     @Test
@@ -271,7 +270,7 @@ class ProduceApiTest {
             served.addAll(valuesOf(response));
         }
         assertThat(served).isEqualTo(sent);
-        LoopbackCluster.await("the responses are released", () -> cluster.metric(1, "walnut_kafka_held_bytes") == 0);
+        await("the responses are released", () -> cluster.metric(1, "walnut_kafka_held_bytes") == 0);
     }
 
     @ParameterizedTest

@@ -5,12 +5,12 @@ import static io.walnut.node.kafka.RawRequests.fetch;
 import static io.walnut.node.kafka.RawRequests.produce;
 import static io.walnut.node.kafka.RawRequests.record;
 import static io.walnut.node.kafka.RawRequests.valuesOf;
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
-import io.walnut.node.raft.LoopbackCluster;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -107,7 +107,7 @@ class KafkaPortTest {
             assertThat(valuesOf(fetch(connection, fetch("mutated", 0, 1 << 20))))
                     .containsOnly("v");
         }
-        LoopbackCluster.await(
+        await(
                 "nothing is left",
                 () -> cluster.metric(1, "walnut_kafka_connections_open") == 0
                         && cluster.metric(1, "walnut_kafka_held_bytes") == 0);
@@ -124,8 +124,7 @@ class KafkaPortTest {
                 stalled.add(connect());
                 stalled.getLast().sendBytes(HexFormat.of().parseHex("01000000" + "00000009"));
             }
-            LoopbackCluster.await(
-                    "the budget is used up", () -> cluster.metric(1, "walnut_kafka_held_bytes") > budget - (16 << 20));
+            await("the budget is used up", () -> cluster.metric(1, "walnut_kafka_held_bytes") > budget - (16 << 20));
             assertThat(versions(good).data().errorCode()).isZero();
             assertThat(produce(good, "stalled", batch(record("k", "v"))).errorCode())
                     .isZero();
@@ -153,8 +152,8 @@ class KafkaPortTest {
                     stalled.getLast().send(new FetchRequest(fetch("unread", 0, 1), (short) 12));
                 }
             }
-            LoopbackCluster.await("one is closed", () -> cluster.metric(1, "walnut_kafka_disconnects_total") > before);
-            LoopbackCluster.await(
+            await("one is closed", () -> cluster.metric(1, "walnut_kafka_disconnects_total") > before);
+            await(
                     "another client gets records",
                     () -> valuesOf(assertDoesNotThrow(() -> fetch(good, fetch("unread", 0, 1))))
                                     .size()
@@ -195,9 +194,9 @@ class KafkaPortTest {
         try (var own = new KafkaCluster(directory, 1, Map.of());
                 var connection = new RawConnection(own.port(1, "kafka"))) {
             connection.sendBytes(Arrays.copyOf(request, 8));
-            LoopbackCluster.await("the request has begun", () -> own.metric(1, "walnut_kafka_requests_total") == 1);
+            await("the request has begun", () -> own.metric(1, "walnut_kafka_requests_total") == 1);
             Thread stop = Thread.ofPlatform().start(() -> own.stop(1));
-            LoopbackCluster.await("the port refuses connections", () -> {
+            await("the port refuses connections", () -> {
                 try (var _ = new RawConnection(own.port(1, "kafka"))) {
                     return false;
                 } catch (IOException e) {

@@ -1,16 +1,20 @@
-package io.walnut.chaos;
+package io.walnut.testing;
 
 import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.Assumptions;
 
-/**
- * For tests that need more than a JDK. This module does not use the class of the engine's test jar, because the Logback configuration
- * in that jar would replace the one of the nodes under test.
- */
+/** For tests that need more than a JDK. */
 public final class Prerequisites {
     private static final String REQUIRED = "walnut.require-tools";
 
     private Prerequisites() {}
+
+    /** Calls {@link #missing} unless the prerequisite is present. */
+    public static void require(boolean present, String message) {
+        if (!present) {
+            missing(message);
+        }
+    }
 
     /**
      * Skips the test, or fails it with {@code -Dwalnut.require-tools}. Call this from the test or from a {@code @BeforeEach} method:
