@@ -26,6 +26,7 @@
     <module>client/cli</module>
     <module>deploy</module>
     <module>chaos-tests</module>
+    <module>chaos-tests/simulation</module>
     <module>client/spring-boot-starter</module>
   </modules>
 

@@ -1,0 +1,62 @@
+package io.walnut.simulation;
+
+import static io.walnut.node.simulation.Violation.check;
+
+import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.archive.Pack;
+import java.io.IOException;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+
+/** What the background jobs must have achieved once they have had the time. */
+final class FinalChecks {
+    private FinalChecks() {}
+
+    static void afterQuietWeek(Scene scene) {
+        for (ModelLog log : scene.model.logs()) {
+            List<ModelRecord> live = log.live().toList();
+            long maxRecords = log.setting(Setting.MAX_AGE_MS) > 0
+                    ? 0
+                    : log.setting(Setting.MAX_RECORDS) > 0 ? log.setting(Setting.MAX_RECORDS) : Long.MAX_VALUE;
+            List<String> keys = live.stream()
+                    .map(record -> record.payload.key())
+                    .filter(Objects::nonNull)
+                    .toList();
+            check(log.stableOffset() == log.end, "every transaction ends", () -> log.name);
+            check(live.size() <= maxRecords, "retention takes effect", live::toString);
+            check(
+                    !log.isCompacted() || Set.copyOf(keys).size() == keys.size(),
+                    "compaction takes effect",
+                    live::toString);
+        }
+        for (SimulatedNode node : scene.group.nodes) {
+            check(
+                    node.alarms.equals(SimulatedNode.ArchiveAlarms.NONE),
+                    "an alarm ends with its cause",
+                    () -> node.id + " " + node.alarms);
+        }
+    }
+
+    static void afterDeletion(Scene scene) throws IOException {
+        for (SimulatedNode node : scene.group.nodes) {
+            LogIndex state =
+                    node.running().orElseThrow().member().logs().pages().index();
+            node.takeSnapshot();
+            check(state.heapUsage().bytes() == 0, "the heap ends empty", () -> node.id + " " + state.heapUsage());
+            check(
+                    node.disk.entries().isEmpty(),
+                    "the WAL ends empty",
+                    () -> node.id + " " + node.disk.entries().keySet());
+        }
+        List<String> packs = scene.group.store.names(Pack.prefix(scene.group.history)).stream()
+                .filter(name -> name.endsWith(".pack"))
+                .toList();
+        check(packs.isEmpty(), "the store ends empty", packs::toString);
+    }
+}

@@ -1,0 +1,187 @@
+package io.walnut.simulation;
+
+import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.simulation.Scheduler;
+import io.walnut.node.simulation.Simulation;
+import io.walnut.node.simulation.World;
+import io.walnut.simulation.cluster.ScriptedGroup;
+import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.cluster.SimulatedStore;
+import io.walnut.simulation.model.Coverage;
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.workload.Activity;
+import io.walnut.simulation.workload.Administration;
+import io.walnut.simulation.workload.Mishaps;
+import io.walnut.simulation.workload.Reading;
+import io.walnut.simulation.workload.Recipes;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.simulation.workload.Writing;
+import io.walnut.units.TimeSpan;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.StateVersion;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.random.RandomGenerator;
+
+/** A cluster with all its clients and faults. See docs/internals/simulation.md. */
+public final class ProductWorld implements World {
+    private static final Path MEMORY = Path.of("/dev/shm");
+
+    /** Long enough for each periodic job to have its turn. */
+    private static final Duration ROUND = Duration.ofSeconds(6);
+
+    private final Scheduler scheduler;
+    private final Path directory;
+    private final LoggedErrors errors;
+    private final long weightSeed;
+
+    /** Has each event as often as its weight says. */
+    private final List<Activity.Action> actions = new ArrayList<>();
+
+    private Scene scene;
+    private Administration administration;
+    private Reading reading;
+    private List<Activity> activities;
+
+    public static Simulation simulation(Coverage coverage) {
+        return new Simulation((scheduler, random) -> new ProductWorld(scheduler, random, coverage), 400);
+    }
+
+    private ProductWorld(Scheduler scheduler, RandomGenerator random, Coverage coverage) throws IOException {
+        this.scheduler = scheduler;
+        this.directory = Files.isWritable(MEMORY)
+                ? Files.createTempDirectory(MEMORY, "walnut-")
+                : Files.createTempDirectory("walnut-");
+        this.errors = new LoggedErrors(scheduler);
+        this.weightSeed = random.nextLong();
+        var group = new ScriptedGroup(
+                scheduler,
+                new SimulatedStore(scheduler),
+                new Model(coverage, scheduler::say),
+                new UUID(0, 1).toString(),
+                limits(random),
+                directory);
+        scheduler.say("The cluster has " + group.settings + ".");
+        int version =
+                Math.min(StateVersion.latest(), Scene.pick(random, List.of(1, 2, 3, 3, 3)) + 9 * random.nextInt(3));
+        if (version < StateVersion.latest()) {
+            group.commit(1, scheduler.millis(), new Command.Upgrade(version).encode());
+            group.commit(1, scheduler.millis(), new Command.Create(scheduler.millis(), "b").encode());
+            group.nodes.forEach(node -> node.reportedVersion = version);
+        }
+        continueOn(group);
+        administration.setUp(random);
+    }
+
+    /** Small limits make a short run cross them. */
+    private static Map<String, String> limits(RandomGenerator random) {
+        Map<String, String> limits = new TreeMap<>();
+        limits.put("index.heap-batches", Scene.pick(random, List.of("10", "30", "500000")));
+        limits.put("append.in-flight-entries", Scene.pick(random, List.of("1", "8")));
+        limits.put("producers.idle-time", Scene.pick(random, List.of("1m", "1d")));
+        limits.put("tier.pack-size", Scene.pick(random, List.of("4KiB", "64KiB")));
+        limits.put("tier.block-size", Scene.pick(random, List.of("256B", "1KiB")));
+        limits.put("tier.cache-size", Scene.pick(random, List.of("16KiB", "1MiB")));
+        limits.put("tier.max-delay", Scene.pick(random, List.of("1s", "10m")));
+        limits.put("tier.delete-delay", Scene.pick(random, List.of("10m", "24h")));
+        return limits;
+    }
+
+    /** Starts the nodes of a group, and gives it new clients. */
+    private void continueOn(ScriptedGroup group) throws IOException {
+        scene = new Scene(group);
+        administration = new Administration(scene);
+        reading = new Reading(scene);
+        activities = List.of(
+                new Mishaps(scene),
+                administration,
+                reading,
+                new Writing(scene, "Writer 1"),
+                new Writing(scene, "Writer 2"),
+                new Recipes(scene));
+        var weights = new SplittableRandom(weightSeed);
+        actions.clear();
+        for (Activity activity : activities) {
+            for (Activity.Event event : activity.events()) {
+                actions.addAll(
+                        Collections.nCopies(event.weight() * Scene.pick(weights, List.of(0, 1, 1, 3)), event.action()));
+            }
+        }
+        actions.addAll(Collections.nCopies(actions.size() / 25 + 1, this::letTimePass));
+        for (SimulatedNode node : group.nodes) {
+            node.start();
+        }
+        scheduler.runFor(Duration.ofSeconds(2));
+    }
+
+    @Override
+    public void step(RandomGenerator random) throws Exception {
+        Duration pause =
+                Duration.ofNanos(random.nextLong(Scene.pick(random, List.of(1L, 10L, 100L, 400L)) * 1_000_000));
+        Scene.pick(random, actions).run(random);
+        scheduler.runFor(pause);
+    }
+
+    private void letTimePass(RandomGenerator random) {
+        Duration time = Scene.anyDuration(random).multipliedBy(1 + random.nextInt(3));
+        scheduler.say(TimeSpan.print(time) + " pass.");
+        scheduler.jump(time);
+        scheduler.runFor(Duration.ofMillis(random.nextLong(2000)));
+    }
+
+    @Override
+    public void finish() throws Exception {
+        RandomGenerator random = scheduler.random();
+        scheduler.say("All faults end.");
+        for (Activity activity : activities) {
+            activity.heal();
+        }
+        scene.awaitClients();
+        scheduler.jump(Duration.ofMinutes(1));
+        scheduler.runFor(ROUND);
+        scene.calm = true;
+        reading.verifyAll(random);
+
+        letDaysPass(8);
+        reading.verifyAll(random);
+        FinalChecks.afterQuietWeek(scene);
+        for (Activity activity : activities) {
+            activity.afterQuietWeek(random);
+            scene.awaitClients();
+        }
+
+        administration.deleteAll(random);
+        scene.awaitClients();
+        letDaysPass(16);
+        FinalChecks.afterDeletion(scene);
+    }
+
+    /** In several parts, because some jobs first note a time, and act when they find that it has passed. */
+    private void letDaysPass(int days) {
+        scheduler.say(days + " quiet days pass.");
+        for (int part = 0; part < 6; part++) {
+            scheduler.jump(
+                    Duration.ofDays(days).plusMillis(scene.model.clockSlackMs).dividedBy(6));
+            scheduler.runFor(part < 5 ? Duration.ofSeconds(2) : ROUND);
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        errors.stop();
+        try {
+            scene.group.close();
+        } finally {
+            DurableFiles.deleteTree(directory);
+        }
+    }
+}

@@ -1,0 +1,81 @@
+package io.walnut.simulation.cluster;
+
+import com.google.protobuf.ByteString;
+import io.walnut.node.raft.state.LogsState;
+import io.walnut.node.raft.state.ReplicatedState;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+
+/** What a member keeps over a crash. Entries and the image are in memory; index files and key files are in a temporary directory. */
+public final class MemberDisk {
+    final Path directory;
+    private final NavigableMap<Long, ByteBuffer> entries = new TreeMap<>();
+    private Snapshot snapshot;
+    private int snapshotCount;
+
+    /** An image, and the directory with links to its index files. Neither ever changes. */
+    public record Snapshot(long index, ByteString image, Path files) {}
+
+    MemberDisk(Path directory) throws IOException {
+        this.directory = Files.createDirectories(directory);
+    }
+
+    /** Returns the commands that the cleaner has left, by index. */
+    public NavigableMap<Long, ByteBuffer> entries() {
+        return Collections.unmodifiableNavigableMap(entries);
+    }
+
+    public Optional<Snapshot> snapshot() {
+        return Optional.ofNullable(snapshot);
+    }
+
+    ByteBuffer read(long index) throws IOException {
+        ByteBuffer command = entries.get(index);
+        if (command == null) {
+            throw new IOException("the cleaner has removed entry " + index);
+        }
+        return command.duplicate();
+    }
+
+    void write(long index, ByteBuffer command) {
+        entries.put(index, command);
+    }
+
+    /** Takes a snapshot, and at once removes every entry that it does not need. */
+    void takeSnapshot(LogsState state, long index) throws IOException {
+        Path files = Files.createDirectory(directory.resolve("snapshot-" + ++snapshotCount));
+        try (ReplicatedState.Capture capture = state.capture();
+                ByteString.Output image = ByteString.newOutput()) {
+            capture.linkFilesInto(files);
+            capture.writeTo(image);
+            snapshot = new Snapshot(index, image.toByteString(), files);
+            Set<Long> live = new HashSet<>();
+            state.index().eachBatch(0, index + 1, (_, batch) -> live.add(batch.lsn()));
+            entries.headMap(index, true).keySet().removeIf(lsn -> lsn < capture.neededLsn() || !live.contains(lsn));
+        }
+    }
+
+    /** Replaces the contents of this disk. */
+    public void install(Snapshot other, NavigableMap<Long, ByteBuffer> itsEntries) {
+        snapshot = other;
+        entries.clear();
+        entries.putAll(itsEntries.headMap(other.index, true));
+    }
+
+    /** Returns the last index of the snapshot, or -1 if there is none. */
+    long loadSnapshot(LogsState state) throws IOException {
+        if (snapshot == null) {
+            return -1;
+        }
+        state.load(snapshot.image.newInput(), snapshot.files);
+        return snapshot.index;
+    }
+}

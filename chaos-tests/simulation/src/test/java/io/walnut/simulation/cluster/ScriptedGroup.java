@@ -1,0 +1,161 @@
+package io.walnut.simulation.cluster;
+
+import io.walnut.node.raft.members.UpgradeSchedule;
+import io.walnut.node.simulation.Scheduler;
+import io.walnut.simulation.model.Model;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.random.RandomGenerator;
+
+/**
+ * Three nodes on a scripted log in place of Raft. It keeps what Raft guarantees: committed entries never change, and only a leader with a
+ * majority commits. The seed decides the rest: when entries commit, who leads, and what becomes of a former leader's proposals.
+ */
+public final class ScriptedGroup implements Closeable {
+    public final Scheduler scheduler;
+    public final SimulatedStore store;
+    public final String history;
+    public final Map<String, String> settings;
+    public final Model model;
+    public final List<SimulatedNode> nodes = new ArrayList<>();
+    private final List<Committed> committed = new ArrayList<>();
+
+    UpgradeSchedule schedule = UpgradeSchedule.NONE;
+    long term;
+    long previousTerm;
+    private ScriptedMember leader;
+    private boolean electionDue;
+    private boolean commitDue;
+    private boolean closed;
+
+    /**
+     * An entry of the log.
+     *
+     * @param command null in the first entry of a term
+     * @param result what the model's replica has answered
+     */
+    public record Committed(long term, long timeMs, ByteBuffer command, ByteBuffer result) {}
+
+    /** Creates stopped nodes with empty disks. */
+    public ScriptedGroup(
+            Scheduler scheduler,
+            SimulatedStore store,
+            Model model,
+            String history,
+            Map<String, String> settings,
+            Path directory)
+            throws IOException {
+        this.scheduler = scheduler;
+        this.store = store;
+        this.model = model;
+        this.history = history;
+        this.settings = settings;
+        for (String id : List.of("n1", "n2", "n3")) {
+            nodes.add(new SimulatedNode(this, id, directory.resolve(id)));
+        }
+    }
+
+    /** Commits an entry. Before the nodes start, this gives the group a past. */
+    public void commit(long entryTerm, long timeMs, ByteBuffer command) {
+        term = Math.max(term, entryTerm);
+        committed.add(new Committed(entryTerm, timeMs, command, model.apply(committed.size(), timeMs, command)));
+    }
+
+    public Committed entry(long index) {
+        return committed.get(Math.toIntExact(index));
+    }
+
+    public long commitIndex() {
+        return committed.size() - 1L;
+    }
+
+    /** Returns the node that can commit. Another one may still believe that it leads. */
+    public Optional<SimulatedNode> leader() {
+        return Optional.ofNullable(leader)
+                .filter(member -> member.isConnected() && hasMajority())
+                .map(member -> member.node);
+    }
+
+    /** Returns the nodes that run and are not cut off. */
+    public List<SimulatedNode> connected() {
+        return nodes.stream()
+                .filter(node -> node.isRunning() && node.member.isConnected())
+                .toList();
+    }
+
+    private boolean hasMajority() {
+        return connected().size() >= 2;
+    }
+
+    /** Reacts to a node that has started, stopped, or lost or regained its connection. */
+    void changed() {
+        if (leader().isPresent()) {
+            connected().forEach(node -> node.member.follow(term, leader.node.id));
+            commitSoon();
+        } else if (!electionDue) {
+            electionDue = true;
+            scheduler.after(scheduler.random().nextLong(1_000_000_000), () -> {
+                electionDue = false;
+                if (leader().isEmpty() && hasMajority()) {
+                    elect(connected().get(scheduler.random().nextInt(connected().size())));
+                }
+            });
+        }
+    }
+
+    /** Begins a new term, if the node can reach a majority. It commits a random part of what the former leader has sent. */
+    public void elect(SimulatedNode node) {
+        if (hasMajority() && connected().contains(node)) {
+            if (leader != null) {
+                leader.commit(scheduler.random().nextInt(leader.sentProposals() + 1));
+            }
+            previousTerm = term;
+            commit(term + 1, scheduler.millis(), null);
+            leader = node.member;
+            scheduler.say(node.id + " is elected in term " + term + ".");
+            changed();
+        }
+    }
+
+    void commitSoon() {
+        if (!commitDue) {
+            commitDue = true;
+            scheduler.after(latencyNanos(), () -> {
+                commitDue = false;
+                if (leader().isPresent()) {
+                    leader.commit(Math.min(
+                            leader.sentProposals(), 1 + scheduler.random().nextInt(4)));
+                    connected().forEach(node -> node.member.applySoon());
+                    if (leader.sentProposals() > 0) {
+                        commitSoon();
+                    }
+                }
+            });
+        }
+    }
+
+    /** Returns a few milliseconds, and now and then a hundred times as much. */
+    public long latencyNanos() {
+        RandomGenerator random = scheduler.random();
+        return 1 + random.nextLong(random.nextInt(20) == 0 ? 300_000_000 : 3_000_000);
+    }
+
+    public boolean isClosed() {
+        return closed;
+    }
+
+    @Override
+    public void close() throws IOException {
+        closed = true;
+        nodes.forEach(SimulatedNode::disconnectForGood);
+        for (SimulatedNode node : nodes) {
+            node.crash();
+        }
+    }
+}

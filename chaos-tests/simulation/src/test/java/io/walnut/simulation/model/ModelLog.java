@@ -1,0 +1,88 @@
+package io.walnut.simulation.model;
+
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import java.time.Duration;
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/** A log with all the records that it ever had. */
+public final class ModelLog {
+    public final long id;
+    public final String name;
+    public final long createdIndex;
+    public final NavigableMap<Long, ModelRecord> records = new TreeMap<>();
+    public final Map<String, Long> cursors = new TreeMap<>();
+    public long deletedIndex = ModelRecord.NEVER;
+    public long start;
+    public long end;
+    public boolean sealed;
+    public long writerEpoch;
+
+    /** The last entry that changed the settings. */
+    public long alteredIndex;
+
+    final Map<Setting, Long> settings = new EnumMap<>(Setting.class);
+    long activeMs;
+    private final Set<Feature> features = EnumSet.noneOf(Feature.class);
+    private final Coverage coverage;
+
+    ModelLog(LogInfo created, long index, Coverage coverage) {
+        this.id = created.id();
+        this.name = created.name();
+        this.activeMs = created.createdMs();
+        this.createdIndex = index;
+        this.coverage = coverage;
+    }
+
+    public void mark(Feature feature) {
+        if (features.add(feature)) {
+            coverage.meet(feature, features);
+        }
+    }
+
+    public boolean exists() {
+        return deletedIndex == ModelRecord.NEVER;
+    }
+
+    /** Returns 0 if it is not set. */
+    public long setting(Setting setting) {
+        return settings.getOrDefault(setting, 0L);
+    }
+
+    /** For the settings whose default is a day. */
+    public long settingOrDay(Setting setting) {
+        return setting(setting) == 0 ? Duration.ofDays(1).toMillis() : setting(setting);
+    }
+
+    public boolean isCompacted() {
+        return setting(Setting.COMPACT_BY_KEY) != 0;
+    }
+
+    public Stream<ModelRecord> live() {
+        return records.tailMap(start).values().stream().filter(ModelRecord::isLive);
+    }
+
+    public long stableOffset() {
+        return Math.max(
+                start,
+                records.values().stream()
+                        .filter(record -> record.open)
+                        .mapToLong(record -> record.offset)
+                        .findFirst()
+                        .orElse(end));
+    }
+
+    /** Returns the newest record of a key that had become visible at an index, even if it had been removed again. */
+    public Optional<ModelRecord> newest(String key, long index) {
+        return records.sequencedValues().reversed().stream()
+                .filter(record -> record.visibleIndex <= index && key.equals(record.payload.key()))
+                .findFirst();
+    }
+}

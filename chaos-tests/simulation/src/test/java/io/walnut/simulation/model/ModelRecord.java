@@ -1,0 +1,74 @@
+package io.walnut.simulation.model;
+
+import com.google.common.base.Ascii;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.record.BatchWriter;
+
+/** The life of a record, in indexes of the Raft log. The model never forgets one. */
+public final class ModelRecord {
+    public static final long NEVER = Long.MAX_VALUE;
+
+    public enum Removal {
+        ABORTED,
+        TRIMMED,
+        COMPACTED,
+        DELETED
+    }
+
+    public final ModelLog log;
+    public final long offset;
+    public final WrittenRecord payload;
+    public final long appendedMs;
+    public final long appendedIndex;
+    final long batchOffset;
+    final int batchBytes;
+
+    /** When it fell below the stable offset. */
+    public long visibleIndex = NEVER;
+
+    public long removedIndex = NEVER;
+    public Removal removal;
+    public boolean open;
+
+    /** Until when a reader that builds a table may still have it. */
+    long inTablesUntilMs;
+
+    ModelRecord(ModelLog log, int ordinal, WrittenRecord payload, Result.Appended batch, int batchBytes, long index) {
+        this.log = log;
+        this.offset = batch.firstOffset() + ordinal;
+        this.payload = payload;
+        this.appendedMs = batch.timestampMs();
+        this.appendedIndex = index;
+        this.batchOffset = batch.firstOffset();
+        this.batchBytes = batchBytes;
+    }
+
+    public boolean isLive() {
+        return removal == null;
+    }
+
+    public boolean isReadableAt(long index) {
+        return visibleIndex <= index && index < removedIndex;
+    }
+
+    public long timeMs() {
+        return payload.eventMs() == BatchWriter.BATCH_TIME ? appendedMs : payload.eventMs();
+    }
+
+    public long expiresMs() {
+        return payload.expires() ? timeMs() + payload.timeToLiveMs() : NEVER;
+    }
+
+    void remove(Removal why, long index) {
+        if (isLive()) {
+            removal = why;
+            removedIndex = index;
+        }
+    }
+
+    @Override
+    public String toString() {
+        return "offset " + offset + " of " + log.name + " (" + payload
+                + (isLive() ? "" : ", " + Ascii.toLowerCase(removal.name())) + ")";
+    }
+}

@@ -1,0 +1,74 @@
+package io.walnut.simulation.model;
+
+import static io.walnut.node.simulation.Violation.check;
+
+import io.walnut.node.simulation.Violation;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/** Holds the records to what their writers have been told. A record is known by its unique value. */
+public final class Promises {
+    private final Model model;
+    private final Map<String, List<ModelRecord>> byValue = new HashMap<>();
+    private final Map<String, Consumer<ModelRecord>> conditions = new HashMap<>();
+
+    Promises(Model model) {
+        this.model = model;
+    }
+
+    void appending(ModelRecord record) {
+        String value = record.payload.value();
+        if (value != null) {
+            conditions.getOrDefault(value, _ -> {}).accept(record);
+            byValue.computeIfAbsent(value, _ -> new ArrayList<>()).add(record);
+        }
+    }
+
+    /** Returns each place where a value was appended. Always empty for a delete. */
+    public List<ModelRecord> copies(WrittenRecord payload) {
+        return byValue.getOrDefault(payload.value(), List.of());
+    }
+
+    /** Runs a check just before a record with this value enters its log. */
+    public void whenAppended(WrittenRecord payload, Consumer<ModelRecord> condition) {
+        conditions.merge(payload.value(), condition, Consumer::andThen);
+    }
+
+    /** Demands that no log gets these records twice. */
+    public void atMostOnce(List<WrittenRecord> batch) {
+        batch.forEach(payload -> whenAppended(
+                payload,
+                record -> check(
+                        copies(payload).stream().noneMatch(copy -> copy.log.equals(record.log)),
+                        "a record is stored once",
+                        () -> record + " repeats " + copies(payload))));
+    }
+
+    /** Demands that these records are in no log, and never will be. */
+    public void refused(List<WrittenRecord> batch) {
+        for (WrittenRecord payload : batch) {
+            check(
+                    copies(payload).isEmpty(),
+                    "a refused record is not appended",
+                    () -> copies(payload).toString());
+            whenAppended(payload, record -> {
+                throw new Violation("a refused record is not appended", record.toString());
+            });
+        }
+    }
+
+    /** Demands that these records are committed, from an offset on, and returns their log. */
+    public ModelLog acknowledged(String name, long offset, List<WrittenRecord> batch) {
+        return model.named(name)
+                .filter(log -> log.records.subMap(offset, offset + batch.size()).values().stream()
+                        .map(record -> record.payload)
+                        .toList()
+                        .equals(batch))
+                .reduce((_, later) -> later)
+                .orElseThrow(() -> new Violation(
+                        "an acknowledged record is at its offset", batch + " is not at " + offset + " of " + name));
+    }
+}

@@ -1,0 +1,76 @@
+package io.walnut.simulation.model;
+
+import static io.walnut.node.simulation.Violation.check;
+
+import io.walnut.node.service.ServiceException;
+import java.util.SortedMap;
+import java.util.function.BiPredicate;
+import java.util.stream.LongStream;
+
+/**
+ * Judges what one reader gets, through any protocol. The answers may come from any index between the one that the reader is entitled to
+ * and the last committed one.
+ *
+ * @param entitled -1 for a local read
+ */
+public record ReadCheck(Model model, long entitled) {
+    /** For a linearizable read that begins now. */
+    public ReadCheck(Model model) {
+        this(model, model.index());
+    }
+
+    /** Checks that these are the records from one offset up to, but not including, another. */
+    public void page(ModelLog log, long from, long to, SortedMap<Long, WrittenRecord> found) {
+        found.forEach((offset, payload) -> {
+            ModelRecord record = log.records.get(offset);
+            check(
+                    record != null && record.payload.equals(payload),
+                    "records are unaltered",
+                    () -> "found " + payload + " at " + offset + ", expected " + record);
+            check(
+                    record.visibleIndex <= model.index() && record.removedIndex > entitled,
+                    "a reader gets only visible records",
+                    record::toString);
+        });
+        for (ModelRecord record : log.records.subMap(from, Math.max(from, to)).values()) {
+            check(
+                    found.containsKey(record.offset)
+                            || record.removal == ModelRecord.Removal.ABORTED
+                            || record.removal == ModelRecord.Removal.COMPACTED,
+                    "a reader skips only gaps",
+                    record::toString);
+        }
+    }
+
+    /** Checks that a read may end at an offset. */
+    public void end(ModelLog log, long offset) {
+        log.live()
+                .filter(record -> record.offset >= offset)
+                .forEach(record ->
+                        check(record.visibleIndex > entitled, "a read sees what was acknowledged", record::toString));
+    }
+
+    /** Returns whether a log of this name has met a condition at one of the possible indexes. */
+    public boolean everHeld(String name, BiPredicate<ModelLog, Long> condition) {
+        return model.named(name)
+                .anyMatch(log -> LongStream.rangeClosed(
+                                Math.max(entitled, log.createdIndex), Math.min(model.index(), log.deletedIndex))
+                        .anyMatch(index -> condition.test(log, index)));
+    }
+
+    /** Checks that the log has a reason for an error. */
+    public void failure(String name, long offset, ServiceException failure) {
+        boolean explained = switch (failure.code()) {
+            case LOG_NOT_FOUND ->
+                model.find(name).filter(log -> log.createdIndex <= entitled).isEmpty();
+            case OFFSET_TRIMMED -> everHeld(name, (log, _) -> log.start > offset);
+            case OFFSET_BEYOND_END ->
+                everHeld(
+                        name,
+                        (log, index) -> log.records.tailMap(offset - 1).values().stream()
+                                .allMatch(record -> record.appendedIndex > index));
+            default -> true;
+        };
+        check(explained, "each error has a reason", failure::getMessage);
+    }
+}

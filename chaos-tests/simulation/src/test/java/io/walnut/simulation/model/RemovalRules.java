@@ -1,0 +1,119 @@
+package io.walnut.simulation.model;
+
+import static io.walnut.node.simulation.Violation.check;
+
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** When the settings of a log allow the leader to remove a record or to seal the log. See docs/develop/log-settings.md. */
+record RemovalRules(Model model) {
+    void judge(ModelLog log, Command command, LogInfo now, OffsetRanges gaps) {
+        boolean retention = command instanceof Command.Retain || command instanceof Command.Expire;
+        List<ModelRecord> gone = new ArrayList<>();
+        for (ModelRecord record : log.records.tailMap(log.start).values()) {
+            boolean present = record.offset >= now.startOffset() && gaps.skip(record.offset) == record.offset;
+            check(record.isLive() || !present, "a removed record is gone", record::toString);
+            if (record.isLive() && !present) {
+                check(
+                        record.visibleIndex != ModelRecord.NEVER
+                                && (retention
+                                        ? mayExpire(record)
+                                        : command instanceof Command.Compact && mayCompact(record)),
+                        "each removal has a reason",
+                        () -> record + " is gone; the settings are " + log.settings);
+                gone.add(record);
+            }
+        }
+        for (ModelRecord record : gone) {
+            record.remove(retention ? ModelRecord.Removal.TRIMMED : ModelRecord.Removal.COMPACTED, model.index());
+            log.mark(retention ? Feature.RETENTION : Feature.COMPACTION);
+            if (command instanceof Command.Compact compact) {
+                compacted(record, compact.compaction().timestampMs());
+            }
+        }
+        if (!gone.isEmpty()) {
+            model.say((retention ? "Retention" : "A compaction") + " removes offsets "
+                    + gone.stream().map(record -> record.offset).toList() + " of " + log.name + ".");
+        }
+        long idleMs = log.setting(Setting.IDLE_SEAL_MS);
+        check(
+                now.sealed() == log.sealed
+                        || (now.sealed() && retention && idleMs > 0 && model.mayHaveReached(log.activeMs + idleMs)),
+                "only an idle log seals itself",
+                () -> log.name);
+        log.start = now.startOffset();
+        log.sealed = now.sealed();
+        if (log.sealed) {
+            log.mark(Feature.SEAL);
+        }
+    }
+
+    private boolean mayExpire(ModelRecord record) {
+        ModelLog log = record.log;
+        long stable = log.stableOffset();
+        List<ModelRecord> rest = log.live()
+                .filter(other -> other.offset >= record.offset && other.offset < stable)
+                .toList();
+        Map<Long, Integer> batches = new HashMap<>();
+        rest.forEach(other -> batches.put(other.batchOffset, other.batchBytes));
+        boolean countsOffsets = log.isCompacted() || model.version() < StateVersion.INDEX_FILES;
+        long ageMs = log.setting(Setting.MAX_AGE_MS);
+        return (ageMs > 0 && model.mayHaveReached(record.appendedMs + ageMs))
+                || exceeds(countsOffsets ? stable - record.offset : rest.size(), log.setting(Setting.MAX_RECORDS))
+                || (batches.size() > 1
+                        && exceeds(
+                                batches.values().stream()
+                                        .mapToLong(bytes -> bytes)
+                                        .sum(),
+                                log.setting(Setting.MAX_BYTES)));
+    }
+
+    private static boolean exceeds(long value, long limit) {
+        return limit > 0 && value > limit;
+    }
+
+    private boolean mayCompact(ModelRecord record) {
+        ModelLog log = record.log;
+        long lagEndMs = record.appendedMs + log.setting(Setting.MIN_COMPACTION_LAG_MS);
+        return log.isCompacted()
+                && model.mayHaveReached(lagEndMs)
+                && (isSuperseded(record)
+                        || model.mayHaveReached(record.expiresMs())
+                        || (record.payload.value() == null
+                                && model.mayHaveReached(lagEndMs + log.settingOrDay(Setting.KEEP_DELETES_MS))));
+    }
+
+    private boolean isSuperseded(ModelRecord record) {
+        return record.payload.key() != null
+                && record.log.newest(record.payload.key(), model.index()).orElseThrow().offset > record.offset;
+    }
+
+    private void compacted(ModelRecord record, long beganMs) {
+        ModelLog log = record.log;
+        String key = record.payload.key();
+        if (record.payload.value() != null && model.version() >= StateVersion.DELETE_HOLDS) {
+            record.inTablesUntilMs = Math.min(record.expiresMs(), beganMs + log.settingOrDay(Setting.KEEP_DELETES_MS));
+        }
+        if (key != null && !isSuperseded(record)) {
+            for (ModelRecord older : log.records.headMap(record.offset).values()) {
+                if (key.equals(older.payload.key())) {
+                    check(
+                            !older.isLive() || older.payload.value() == null,
+                            "an older value never reappears",
+                            () -> record + " no longer hides " + older);
+                    check(
+                            model.mayHaveReached(older.inTablesUntilMs) || log.alteredIndex > older.removedIndex,
+                            "a delete outlasts the readers of its value",
+                            () -> record + " is gone, but a reader may have " + older);
+                }
+            }
+        }
+    }
+}

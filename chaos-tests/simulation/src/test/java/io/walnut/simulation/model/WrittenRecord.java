@@ -1,0 +1,79 @@
+package io.walnut.simulation.model;
+
+import io.walnut.node.simulation.Violation;
+import io.walnut.units.TimeSpan;
+import io.walnut.wal.record.BatchView;
+import io.walnut.wal.record.BatchWriter;
+import io.walnut.wal.record.MalformedRecordException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * A record as its writer sees it.
+ *
+ * @param key null for none
+ * @param value null for a delete. Writers make each value unique
+ * @param eventMs {@link BatchWriter#BATCH_TIME} for none
+ * @param timeToLiveMs {@link BatchWriter#FOR_EVER} for none
+ */
+public record WrittenRecord(String key, String value, long eventMs, long timeToLiveMs) {
+    public WrittenRecord(String key, String value) {
+        this(key, value, BatchWriter.BATCH_TIME, BatchWriter.FOR_EVER);
+    }
+
+    public static ByteBuffer encode(List<WrittenRecord> records) {
+        var batch = new BatchWriter();
+        for (WrittenRecord record : records) {
+            byte[] key = record.key == null ? null : record.key.getBytes(StandardCharsets.UTF_8);
+            if (record.value == null) {
+                batch.delete(key, List.of(), record.eventMs);
+            } else {
+                batch.put(
+                        key,
+                        record.value.getBytes(StandardCharsets.UTF_8),
+                        List.of(),
+                        record.eventMs,
+                        record.timeToLiveMs);
+            }
+        }
+        return batch.bytes();
+    }
+
+    public static List<WrittenRecord> decode(ByteBuffer batch) {
+        List<WrittenRecord> records = new ArrayList<>();
+        try {
+            for (BatchView view = new BatchView().over(batch.duplicate()); view.next(); ) {
+                records.add(new WrittenRecord(
+                        text(view.key()),
+                        view.deletes() ? null : text(view.value()),
+                        view.timeMs(BatchWriter.BATCH_TIME),
+                        view.timeToLiveMs()));
+            }
+        } catch (MalformedRecordException e) {
+            throw new Violation("records are unaltered", e.getMessage());
+        }
+        return records;
+    }
+
+    private static String text(ByteBuffer bytes) {
+        return bytes == null
+                ? null
+                : StandardCharsets.UTF_8.decode(bytes.duplicate()).toString();
+    }
+
+    public boolean expires() {
+        return timeToLiveMs != BatchWriter.FOR_EVER;
+    }
+
+    @Override
+    public String toString() {
+        return value == null
+                ? "a delete of " + key
+                : (key == null ? "" : key + "=")
+                        + value.strip()
+                        + (expires() ? " for " + TimeSpan.print(Duration.ofMillis(timeToLiveMs)) : "");
+    }
+}

@@ -1,0 +1,23 @@
+package io.walnut.simulation.workload;
+
+import java.util.List;
+import java.util.random.RandomGenerator;
+
+/** A kind of client, fault or operator. It is created anew when the run continues on another cluster. */
+public interface Activity {
+    /** Runs in the driver. */
+    interface Action {
+        void run(RandomGenerator random) throws Exception;
+    }
+
+    /** Each seed switches some events off, and multiplies the weights of the others. */
+    record Event(int weight, Action action) {}
+
+    List<Event> events();
+
+    /** Undoes the faults of this activity. */
+    default void heal() throws Exception {}
+
+    /** Starts the clients that must succeed after all faults have ended and eight days have passed. */
+    default void afterQuietWeek(RandomGenerator random) throws Exception {}
+}

@@ -1,0 +1,212 @@
+package io.walnut.simulation.workload;
+
+import static io.walnut.node.simulation.Violation.check;
+
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.service.Consistency;
+import io.walnut.node.service.LogDescription;
+import io.walnut.node.service.ReadOperations;
+import io.walnut.node.service.ReadSpec;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.model.ReadCheck;
+import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogInfo;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.ToLongFunction;
+import java.util.random.RandomGenerator;
+import jdk.jfr.Event;
+
+/** Reads, tails, gets, searches and counts at any node. Each answer must agree with a scan of the model. */
+public final class Reading implements Activity {
+    private final Scene scene;
+    private final Model model;
+    private final SimulatedClient reader;
+    private final SimulatedClient follower;
+
+    public Reading(Scene scene) {
+        this.scene = scene;
+        this.model = scene.model;
+        this.reader = new SimulatedClient(scene, "The reader");
+        this.follower = new SimulatedClient(scene, "The tail");
+    }
+
+    @Override
+    public List<Event> events() {
+        return List.of(
+                reader.event(8, this::read),
+                follower.event(2, this::tail),
+                reader.event(5, random -> get(reader.anyNode(random), Scene.anyLog(random), Scene.anyKey(random))),
+                reader.event(3, this::search),
+                reader.event(3, random -> count(reader.anyNode(random), Scene.anyLog(random))));
+    }
+
+    private void read(RandomGenerator random) throws Exception {
+        String log = Scene.anyLog(random);
+        SimulatedNode at = reader.anyNode(random);
+        long from = scene.anyOffset(random, log);
+        long maxRecords = random.nextBoolean() ? 0 : random.nextLong(10);
+        int level = random.nextInt(3);
+        var spec = new ReadSpec(
+                log,
+                Command.ANY_LOG,
+                from,
+                level == 0 ? Consistency.LINEARIZABLE : Consistency.COMMITTED,
+                level == 1 ? new ReadSpec.MinFreshness(model.index(), 0) : null,
+                null,
+                true);
+        var expected = new ReadCheck(model, level == 2 ? -1 : model.index());
+        var scan = new Scan(expected, from, maxRecords);
+        reader.say("reads " + log + " from offset " + from + " at " + at.id
+                + List.of("", " after a token", " locally").get(level));
+        try {
+            reader.callAt(at, (node, call) -> {
+                node.service().reads().read(call, spec, maxRecords, 0, scan);
+                return null;
+            });
+        } catch (ServiceException e) {
+            expected.failure(log, scan.nextOffset, e);
+            throw e;
+        }
+    }
+
+    private void tail(RandomGenerator random) throws Exception {
+        LogInfo log = follower.describe(Scene.anyLog(random));
+        SimulatedNode at = follower.anyNode(random);
+        var spec = new ReadSpec(log.name(), log.id(), log.startOffset(), Consistency.LINEARIZABLE, null, null, true);
+        var scan = new Scan(new ReadCheck(model), spec.fromOffset(), 0);
+        follower.say("follows " + log.name() + " at " + at.id);
+        follower.callAt(at, (node, call) -> {
+            Thread thread = Thread.currentThread();
+            scene.scheduler.after(Duration.ofSeconds(8).toNanos(), () -> {
+                scan.cancelled = true;
+                LockSupport.unpark(thread);
+            });
+            node.service().reads().tail(call, spec, 1000, scan);
+            return null;
+        });
+    }
+
+    private void get(SimulatedNode at, String name, String key) throws Exception {
+        var expected = new ReadCheck(model);
+        long earliestMs = scene.scheduler.millis();
+        Optional<RecordPage.Run> found = reader.callAt(
+                at,
+                (node, call) -> node.service()
+                        .reads()
+                        .get(call, name, StandardCharsets.UTF_8.encode(key), Consistency.LINEARIZABLE, null));
+        check(
+                expected.everHeld(name, (log, index) -> {
+                    Optional<ModelRecord> newest = log.newest(key, index)
+                            .filter(record -> record.isReadableAt(index) && record.payload.value() != null);
+                    return found.isEmpty()
+                            ? newest.filter(record ->
+                                            record.expiresMs() > scene.scheduler.millis() + model.clockSlackMs)
+                                    .isEmpty()
+                            : newest.filter(record -> record.expiresMs() >= earliestMs - model.clockSlackMs
+                                            && record.offset == found.get().baseOffset()
+                                            && WrittenRecord.decode(found.get().bytes())
+                                                    .equals(List.of(record.payload)))
+                                    .isPresent();
+                }),
+                "a get agrees with a scan",
+                () -> at.id + " finds " + key + " of " + name + " at " + found.map(RecordPage.Run::baseOffset));
+    }
+
+    private void search(RandomGenerator random) throws Exception {
+        String name = Scene.anyLog(random);
+        long near = scene.anyOffset(random, name);
+        boolean byEventTime = random.nextBoolean();
+        ToLongFunction<ModelRecord> time = record -> byEventTime ? record.timeMs() : record.appendedMs;
+        long timeMs = random.nextInt(2)
+                + model.find(name)
+                        .map(log -> log.records.get(near))
+                        .map(time::applyAsLong)
+                        .orElse(0L);
+        var expected = new ReadCheck(model);
+        long found = reader.callAt(reader.anyNode(random), (node, call) -> {
+            ReadOperations reads = node.service().reads();
+            if (!byEventTime) {
+                return reads.findOffset(call, name, timeMs, Consistency.LINEARIZABLE);
+            }
+            LogInfo log = reads.open(call, name, Consistency.LINEARIZABLE);
+            long stable = reads.stableOffset(log);
+            return reads.findByRecordTime(call, log, timeMs, stable)
+                    .map(ReadOperations.TimedOffset::offset)
+                    .orElse(Long.MAX_VALUE);
+        });
+        check(
+                model.clockSlackMs > 0
+                        || expected.everHeld(
+                                name,
+                                (log, index) -> log.live()
+                                        .filter(record -> record.visibleIndex <= index)
+                                        .takeWhile(record -> !byEventTime || record.offset <= found)
+                                        .allMatch(record ->
+                                                (record.offset < found) == (time.applyAsLong(record) < timeMs))),
+                "a search agrees with a scan",
+                () -> "found offset " + found + " of " + name + " for the " + (byEventTime ? "event time" : "time")
+                        + " near offset " + near);
+    }
+
+    private void count(SimulatedNode at, String name) throws Exception {
+        long index = model.index();
+        LogDescription found =
+                reader.callAt(at, (node, call) -> node.service().logs().describe(call, name, Consistency.LINEARIZABLE));
+        if (index == model.index()) {
+            ModelLog log = model.find(name).orElseThrow();
+            LogInfo info = found.details().info();
+            check(
+                    info.startOffset() == log.start
+                            && info.endOffset() == log.end
+                            && found.stableOffset() == log.stableOffset()
+                            && log.end - log.start - found.compactedRecords()
+                                    == log.live().count()
+                            && found.details().cursors().equals(log.cursors),
+                    "a description agrees with a scan",
+                    () -> at.id + " says " + found);
+            found.cursors()
+                    .forEach(cursor -> check(
+                            cursor.lag()
+                                    == log.live()
+                                            .filter(record -> record.offset
+                                                    >= cursor.state().offset())
+                                            .count(),
+                            "a lag agrees with a scan",
+                            () -> name + " " + cursor));
+        }
+    }
+
+    /** Reads everything at every node. No record may be removed meanwhile. */
+    public void verifyAll(RandomGenerator random) {
+        reader.start(random, _ -> {
+            reader.say("reads all logs at all nodes");
+            for (SimulatedNode node : scene.group.nodes) {
+                for (ModelLog log : model.logs()) {
+                    try {
+                        reader.read(node, reader.describe(log.name), log.start, 0);
+                    } catch (ServiceException e) {
+                        check(
+                                e.code() == Code.OFFSET_TRIMMED,
+                                "every record is readable",
+                                () -> node.id + ": " + e.getMessage());
+                    }
+                    count(node, log.name);
+                    for (int key = 0; key < 6 && log.isCompacted(); key++) {
+                        get(node, log.name, "k" + key);
+                    }
+                }
+            }
+        });
+        scene.awaitClients();
+    }
+}

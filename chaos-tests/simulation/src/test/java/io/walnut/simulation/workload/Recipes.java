@@ -1,0 +1,177 @@
+package io.walnut.simulation.workload;
+
+import static io.walnut.node.simulation.Violation.check;
+
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.service.Consistency;
+import io.walnut.node.service.CursorUpdate;
+import io.walnut.node.service.NewBatch;
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.wal.logs.KeyChecks;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.TreeMap;
+import java.util.random.RandomGenerator;
+import jdk.jfr.Event;
+
+/** The manual's recipes, each with a pause between its read and its write in which anything may happen. */
+public final class Recipes implements Activity {
+    private final Scene scene;
+    private final Model model;
+    private final SimulatedClient counter;
+    private final SimulatedClient bank;
+    private final SimulatedClient table;
+    private final List<SimulatedClient> workers;
+
+    /** By the id of the input log: the offset up to which the workers have stored their results. */
+    private final Map<Long, Long> processed = new HashMap<>();
+
+    public Recipes(Scene scene) {
+        this.scene = scene;
+        this.model = scene.model;
+        this.counter = new SimulatedClient(scene, "The counter");
+        this.bank = new SimulatedClient(scene, "The bank");
+        this.table = new SimulatedClient(scene, "The table");
+        this.workers = List.of(new SimulatedClient(scene, "Worker 1"), new SimulatedClient(scene, "Worker 2"));
+    }
+
+    @Override
+    public List<Event> events() {
+        return List.of(
+                counter.event(6, this::compareAndSet),
+                bank.event(5, this::transfer),
+                table.event(3, this::buildTable),
+                new Event(5, random -> {
+                    SimulatedClient worker = Scene.pick(random, workers);
+                    worker.start(random, own -> work(own, worker));
+                }));
+    }
+
+    private static void think(SimulatedClient client, RandomGenerator random) throws InterruptedException {
+        client.environment.sleep(Duration.ofMillis(random.nextLong(random.nextInt(4) == 0 ? 3000 : 100)));
+    }
+
+    /** No update is lost: the new value directly follows the one from which it was computed. */
+    private void compareAndSet(RandomGenerator random) throws Exception {
+        LogInfo log = counter.describe(Scene.anyLog(random));
+        var next = new WrittenRecord(Scene.anyKey(random), scene.newValue());
+        ByteBuffer key = StandardCharsets.UTF_8.encode(next.key());
+        long seen = counter.callAt(
+                        counter.anyNode(random),
+                        (node, call) ->
+                                node.service().reads().get(call, log.name(), key, Consistency.LINEARIZABLE, null))
+                .map(RecordPage.Run::baseOffset)
+                .orElse(KeyChecks.ABSENT);
+        think(counter, random);
+        model.promises.whenAppended(next, record -> {
+            List<ModelRecord> since = record.log
+                    .live()
+                    .filter(other -> next.key().equals(other.payload.key()) && other.offset > seen)
+                    .toList();
+            check(
+                    since.isEmpty() || (seen == KeyChecks.ABSENT && !since.getLast().open && isAbsent(since.getLast())),
+                    "compare-and-set loses no update",
+                    () -> record + " overwrites " + since);
+        });
+        counter.say("sets " + next + " in " + log.name() + " if the key is still "
+                + (seen < 0 ? "absent" : "at offset " + seen));
+        counter.appendOnce(
+                1,
+                counter.batch(log.name(), List.of(next), null, OptionalLong.empty())
+                        .withKeys(new NewBatch.Keys(null, key, seen)));
+    }
+
+    private boolean isAbsent(ModelRecord record) {
+        return record.payload.value() == null || record.expiresMs() <= scene.scheduler.millis() + model.clockSlackMs;
+    }
+
+    /** An append that expects the end of the log has seen all records before it. */
+    private void transfer(RandomGenerator random) throws Exception {
+        boolean guaranteed = model.version() >= StateVersion.HIDDEN_RECORDS;
+        LogInfo log = bank.describe(Scene.anyLog(random));
+        Scan seen = bank.read(bank.anyNode(random), log, log.startOffset(), 0);
+        bank.say(
+                "finds that " + log.name() + " ends at " + log.endOffset() + ", and reads it up to " + seen.nextOffset);
+        think(bank, random);
+        var booking = new WrittenRecord(Scene.anyKey(random), scene.newValue());
+        model.promises.whenAppended(
+                booking,
+                record -> record.log
+                        .live()
+                        .forEach(other -> check(
+                                !guaranteed || record.log.id != log.id() || seen.records.containsKey(other.offset),
+                                "an expected offset passes over no record",
+                                () -> record + " was written without knowing " + other)));
+        bank.say("appends " + booking + " if " + log.name() + " still ends there");
+        bank.appendOnce(3, bank.batch(log.name(), List.of(booking), null, OptionalLong.of(log.endOffset())));
+    }
+
+    /** A reader that reaches the end within keep-deletes has a correct table. */
+    private void buildTable(RandomGenerator random) throws Exception {
+        long beganMs = scene.scheduler.millis();
+        long beganIndex = model.index();
+        boolean guaranteed = model.version() >= StateVersion.DELETE_HOLDS;
+        LogInfo log = table.describe(Scene.anyLog(random));
+        ModelLog expected = model.log(log.id());
+        Map<String, ModelRecord> values = new TreeMap<>();
+        long offset = log.startOffset();
+        for (int pages = 0; offset < expected.stableOffset(); pages++) {
+            if (pages == 30) {
+                return;
+            }
+            think(table, random);
+            Scan page = table.read(table.anyNode(random), log, offset, 1 + random.nextInt(8));
+            table.say("reads " + page.records.values() + " from " + log.name());
+            page.records.forEach((at, payload) -> values.put(String.valueOf(payload.key()), expected.records.get(at)));
+            offset = page.nextOffset;
+        }
+        if (guaranteed
+                && expected.alteredIndex <= beganIndex
+                && scene.scheduler.millis() + model.clockSlackMs
+                        < beganMs + expected.settingOrDay(Setting.KEEP_DELETES_MS)) {
+            values.forEach((key, value) -> expected.newest(key, model.index())
+                    .ifPresent(newest -> check(
+                            newest.equals(value) || (isAbsent(newest) && isAbsent(value)),
+                            "a table is correct",
+                            () -> "it has " + value + ", expected " + newest)));
+        }
+    }
+
+    /** Workers that store their results together with their cursor process each record once. */
+    private void work(RandomGenerator random, SimulatedClient worker) throws Exception {
+        LogInfo input = worker.describe(Scene.anyLog(random));
+        Result.Leased lease = worker.call((node, call) ->
+                node.service().cursors().lease(call, input.name(), input.id(), "work", worker.name, 1000, 0));
+        Scan page = worker.read(worker.anyNode(random), input, Math.max(lease.offset(), input.startOffset()), 5);
+        think(worker, random);
+        if (page.nextOffset > lease.offset()) {
+            String output = Scene.anyLog(random);
+            var total = new WrittenRecord(null, scene.newValue());
+            model.promises.whenAppended(total, record -> {
+                Long before = processed.put(input.id(), page.nextOffset);
+                check(
+                        !model.log(input.id()).exists() || before == null || before == lease.offset(),
+                        "workers process each record once",
+                        () -> record + " begins at " + lease.offset() + ", expected " + before);
+            });
+            worker.say("stores the total of offsets " + lease.offset() + " to " + (page.nextOffset - 1) + " of "
+                    + input.name() + " as " + total + " in " + output);
+            NewBatch batch = worker.batch(output, List.of(total), null, OptionalLong.empty());
+            var move = new CursorUpdate(
+                    input.name(), "work", page.nextOffset, OptionalLong.of(lease.offset()), lease.epoch());
+            worker.call((node, call) -> node.service().appends().appendAll(call, List.of(batch), List.of(move)));
+        }
+    }
+}

@@ -1,0 +1,120 @@
+package io.walnut.simulation.workload;
+
+import static io.walnut.node.simulation.Violation.check;
+
+import io.walnut.node.simulation.Scheduler;
+import io.walnut.simulation.cluster.ScriptedGroup;
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.wal.record.BatchWriter;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.random.RandomGenerator;
+
+/** What the activities on one cluster share. All of them use the same few logs, so that their features meet. */
+public final class Scene {
+    public static final String TOPIC = "t";
+    public static final List<String> LOGS = List.of("a", "b", "t/0", "t/1");
+    private static final List<Duration> DURATIONS = List.of(
+            Duration.ofSeconds(2),
+            Duration.ofSeconds(30),
+            Duration.ofMinutes(20),
+            Duration.ofHours(5),
+            Duration.ofDays(3));
+
+    public final ScriptedGroup group;
+    public final Scheduler scheduler;
+    public final Model model;
+    final List<SimulatedClient> clients = new ArrayList<>();
+
+    /** Requests that the network has held back, until an event delivers them. */
+    final List<Runnable> lateRequests = new ArrayList<>();
+
+    /** The share of the requests that the network delays, or whose answers it loses. */
+    public double lossRate;
+
+    /** Whether all faults have ended long ago, so that every proper call must succeed. */
+    public boolean calm;
+
+    private final long firstIndex;
+    private int values;
+
+    public Scene(ScriptedGroup group) {
+        this.group = group;
+        this.scheduler = group.scheduler;
+        this.model = group.model;
+        this.firstIndex = model.logs().stream().anyMatch(log -> log.end > 0) ? model.index() : 0;
+    }
+
+    public static <T> T pick(RandomGenerator random, List<T> choices) {
+        return choices.get((int) (random.nextDouble() * choices.size()));
+    }
+
+    /** Prefers the first logs of each kind. */
+    public static String anyLog(RandomGenerator random) {
+        return LOGS.get(2 * random.nextInt(2) + random.nextInt(3) / 2);
+    }
+
+    public static String anyKey(RandomGenerator random) {
+        return "k" + random.nextInt(1 + random.nextInt(6));
+    }
+
+    public static Duration anyDuration(RandomGenerator random) {
+        return pick(random, DURATIONS);
+    }
+
+    /** Returns an offset near the log's records, or just outside. */
+    public long anyOffset(RandomGenerator random, String name) {
+        double place = random.nextDouble();
+        return model.find(name)
+                .map(log -> Math.max(0, log.start - 1 + (long) (place * (log.end - log.start + 3))))
+                .orElse(0L);
+    }
+
+    /** Returns a value that no other record has, also in the cluster from which this one was restored. */
+    public String newValue() {
+        return "v" + (firstIndex == 0 ? "" : firstIndex + ".") + ++values;
+    }
+
+    /** Returns a few records, of which the first is not a delete. */
+    public List<WrittenRecord> newRecords(RandomGenerator random, String name) {
+        boolean compacted = model.find(name).filter(ModelLog::isCompacted).isPresent();
+        List<WrittenRecord> records = new ArrayList<>();
+        for (int left = 1 + random.nextInt(3); left > 0; left--) {
+            String key = anyKey(random);
+            String padding = " ".repeat(random.nextInt(8) == 0 ? 600 : 0);
+            long timeMs = anyDuration(random).toMillis();
+            long eventMs = random.nextInt(5) == 0
+                    ? scheduler.millis() - anyDuration(random).toMillis()
+                    : BatchWriter.BATCH_TIME;
+            int kind = random.nextInt(8);
+            records.add(
+                    kind < 3 && !records.isEmpty()
+                            ? new WrittenRecord(key, null)
+                            : new WrittenRecord(
+                                    kind == 3 ? null : key,
+                                    newValue() + padding,
+                                    eventMs,
+                                    kind == 4 && compacted ? timeMs : BatchWriter.FOR_EVER));
+        }
+        return records;
+    }
+
+    public void holdBack(Runnable request) {
+        lateRequests.add(request);
+    }
+
+    /** Lets time pass until all clients have ended their tasks. */
+    public void awaitClients() {
+        check(
+                scheduler.runUntil(() -> clients.stream().noneMatch(client -> client.busy), Duration.ofMinutes(10)),
+                "every call ends",
+                () -> clients.stream()
+                        .filter(client -> client.busy)
+                        .map(client -> client.name)
+                        .toList()
+                        .toString());
+    }
+}

@@ -1,0 +1,176 @@
+package io.walnut.simulation.workload;
+
+import static io.walnut.node.simulation.Violation.check;
+
+import io.walnut.node.service.AppendReceipt;
+import io.walnut.node.service.NewBatch;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.wal.logs.KeyChecks;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.Result;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.TreeMap;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import jdk.jfr.Event;
+
+/** A writer that appends exactly once, as docs/develop/protocol.md and keys.md describe. */
+public final class Writing implements Activity {
+    private final Scene scene;
+    private final SimulatedClient writer;
+    private final Map<Long, NewBatch.Stamp> nextByLog = new TreeMap<>();
+    private final List<NewBatch> withIdempotencyKey = new ArrayList<>();
+    private final Map<Long, Long> namedRecordsByLog = new HashMap<>();
+
+    public Writing(Scene scene, String name) {
+        this.scene = scene;
+        this.writer = new SimulatedClient(scene, name);
+    }
+
+    @Override
+    public List<Event> events() {
+        return List.of(
+                writer.event(12, random -> {
+                    String log = Scene.anyLog(random);
+                    produce(random, log, scene.newRecords(random, log));
+                }),
+                writer.event(6, this::appendUnstamped),
+                writer.event(4, this::appendWithKey),
+                writer.event(2, this::appendAtomically),
+                writer.event(1, this::resume));
+    }
+
+    private void produce(RandomGenerator random, String name, List<WrittenRecord> records) throws Exception {
+        LogInfo log = writer.describe(name);
+        NewBatch.Stamp stamp = nextByLog.getOrDefault(
+                log.id(),
+                new NewBatch.Stamp(random.nextLong(1, Long.MAX_VALUE), 0, 0, OptionalLong.of(log.endOffset())));
+        nextByLog.remove(log.id());
+        writer.say("appends " + records + " to " + name + " with sequence " + stamp.sequence());
+        try {
+            writer.appendOnce(
+                    scene.calm ? 4 : 1 + random.nextInt(4), writer.batch(name, records, stamp, OptionalLong.empty()));
+            nextByLog.put(
+                    log.id(),
+                    new NewBatch.Stamp(stamp.producerId(), 0, stamp.sequence() + records.size(), stamp.beganAt()));
+        } catch (ServiceException e) {
+            if (writer.inDoubt) {
+                resolve(scene.model.log(log.id()), stamp, records.getFirst());
+            } else if (e.code() == Code.OUT_OF_SEQUENCE && stamp.sequence() > 0) { // the log has forgotten the producer
+                produce(random, name, List.of(new WrittenRecord(null, scene.newValue())));
+            } else {
+                throw e;
+            }
+        }
+    }
+
+    private void resolve(ModelLog log, NewBatch.Stamp stamp, WrittenRecord first) throws Exception {
+        boolean applied = writer.call((node, call) -> node.service().producers().resolve(call, log.name, stamp))
+                > stamp.sequence();
+        writer.say("resolves that its append " + (applied ? "was applied" : "was not applied"));
+        if (log.exists()) {
+            check(
+                    applied == !scene.model.promises.copies(first).isEmpty(),
+                    "resolve tells the outcome",
+                    first::toString);
+            scene.model.promises.whenAppended(
+                    first, record -> check(!record.log.equals(log), "a resolved outcome is final", record::toString));
+        }
+    }
+
+    private void appendUnstamped(RandomGenerator random) throws Exception {
+        String log = Scene.anyLog(random);
+        List<WrittenRecord> records = scene.newRecords(random, log);
+        writer.say("appends " + records + " to " + log);
+        writer.appendOnce(1, writer.batch(log, records, null, OptionalLong.empty()));
+    }
+
+    private void appendWithKey(RandomGenerator random) throws Exception {
+        String log = Scene.anyLog(random);
+        NewBatch batch;
+        if (random.nextBoolean() && !withIdempotencyKey.isEmpty()) {
+            batch = Scene.pick(random, withIdempotencyKey);
+        } else {
+            List<WrittenRecord> records = scene.newRecords(random, log);
+            Map<Long, Long> knownUntilMs = new HashMap<>();
+            scene.model.promises.whenAppended(records.getFirst(), record -> {
+                Long before = knownUntilMs.put(
+                        record.log.id, record.appendedMs + record.log.settingOrDay(Setting.IDEMPOTENCY_WINDOW_MS));
+                check(
+                        before == null || scene.scheduler.millis() + scene.model.clockSlackMs >= before,
+                        "an idempotency key holds for its window",
+                        record::toString);
+            });
+            batch = writer.batch(log, records, null, OptionalLong.empty())
+                    .withKeys(new NewBatch.Keys(scene.newValue(), null, KeyChecks.ABSENT));
+            withIdempotencyKey.add(batch);
+        }
+        writer.say(
+                "appends " + WrittenRecord.decode(batch.records()) + " to " + batch.log() + " with an idempotency key");
+        writer.append(4, batch);
+    }
+
+    private void appendAtomically(RandomGenerator random) throws Exception {
+        List<NewBatch> batches = Stream.generate(() -> Scene.anyLog(random))
+                .limit(2)
+                .map(log -> writer.batch(log, scene.newRecords(random, log), null, OptionalLong.empty()))
+                .toList();
+        writer.say("appends "
+                + batches.stream()
+                        .map(batch -> WrittenRecord.decode(batch.records()) + " to " + batch.log())
+                        .collect(Collectors.joining(" and "))
+                + " atomically");
+        List<AppendReceipt> receipts =
+                writer.call(1, (node, call) -> node.service().appends().appendAll(call, batches, List.of()));
+        for (int i = 0; i < batches.size(); i++) {
+            scene.model.promises.acknowledged(
+                    batches.get(i).log(),
+                    receipts.get(i).firstOffset(),
+                    WrittenRecord.decode(batches.get(i).records()));
+        }
+    }
+
+    /** Starts as a new process of a named producer, appends, and ends without caring for the outcome. */
+    private void resume(RandomGenerator random) throws Exception {
+        LogInfo log = writer.describe(Scene.anyLog(random));
+        long producerId = Integer.toUnsignedLong(Objects.hash(writer.name, log.id(), scene.group.history));
+        Result.Opened opened = writer.call(
+                (node, call) -> node.service().producers().open(call, log.name(), log.id(), producerId, 0, false));
+        var payload = new WrittenRecord(Scene.anyKey(random), scene.newValue());
+        writer.say("resumes after " + opened.appended() + " records, and appends " + payload + " to " + log.name());
+        check(
+                opened.appended() == namedRecordsByLog.getOrDefault(log.id(), 0L),
+                "a named producer resumes exactly",
+                namedRecordsByLog::toString);
+        scene.model.promises.whenAppended(
+                payload, record -> namedRecordsByLog.merge(log.id(), record.log.id == log.id() ? 1L : 0L, Long::sum));
+        writer.appendOnce(
+                2,
+                writer.batch(
+                        log.name(),
+                        List.of(payload),
+                        new NewBatch.Stamp(producerId, opened.epoch(), 0, OptionalLong.of(log.endOffset())),
+                        OptionalLong.empty()));
+    }
+
+    @Override
+    public void afterQuietWeek(RandomGenerator random) {
+        writer.start(random, own -> {
+            for (ModelLog log : scene.model.logs()) {
+                if (nextByLog.containsKey(log.id) && !log.sealed) {
+                    produce(own, log.name, List.of(new WrittenRecord(null, scene.newValue())));
+                }
+            }
+        });
+    }
+}
