@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
  * million logs.
  */
 class BatchIndex {
+    /** The value of {@link #neededLsn} for a log without records, which needs nothing in the WAL. */
+    static final long NEEDS_NONE = Long.MAX_VALUE;
+
     private static final int SMALL_BYTES = 64;
     private static final byte[] EMPTY = {};
 
@@ -200,10 +203,10 @@ class BatchIndex {
         return hasBatchesInHeap() ? chunk(0).baseOffset() : endOffset;
     }
 
-    /** Returns an LSN below which the log has no live batch, or {@link LogState#NEEDS_NONE}. Exact unless removals are pending. */
+    /** Returns an LSN below which the log has no live batch, or {@link #NEEDS_NONE}. Exact unless removals are pending. */
     final long firstLsn() {
         FiledBatches known = filed;
-        return known != null ? known.firstLsn() : hasBatchesInHeap() ? chunk(0).lsn : LogState.NEEDS_NONE;
+        return known != null ? known.firstLsn() : hasBatchesInHeap() ? chunk(0).lsn : NEEDS_NONE;
     }
 
     /** Returns the time of the batch at {@link #firstLsn}, or {@link Long#MAX_VALUE}. */

@@ -20,8 +20,7 @@ import org.jspecify.annotations.Nullable;
  * in one of the two places. Thread-safe.
  */
 final class IdempotencyKeys {
-    /** Not a valid name, so no client can refer to this log. */
-    static final String LOG_NAME = "$idempotency-keys";
+
     /** Each takes about 130 bytes. One atomic append may exceed the limit by the number of its batches. */
     static final int MAX_IN_HEAP = 1 << 15;
     /** The appends are copied when this many wait. */
@@ -113,7 +112,7 @@ final class IdempotencyKeys {
             byId.remove(oldest.id(), oldest);
         }
         if (logId == 0 && recent.size() >= MIN_TO_STORE) {
-            logId = index.createInternalLog(LOG_NAME);
+            logId = index.createInternalLog(LogName.IDEMPOTENCY_KEYS);
         }
     }
 

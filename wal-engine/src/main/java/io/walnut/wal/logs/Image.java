@@ -1,5 +1,7 @@
 package io.walnut.wal.logs;
 
+import static io.walnut.wal.logs.Varint.putVarint;
+
 import io.walnut.wal.logs.TransactionInfo.Status;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
@@ -8,7 +10,6 @@ import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.DeleteHolds;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.BufferedOutputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -27,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | rewinds | files | layers | entries i32 | entry ...
- *  | from version 4: ids v | transactional id ... | packs | length v | {@link KeyState} | crc32c u32 over all before
+ *  | from version 4: ids v | transactional id ... | packs | length v | {@code KeyState} | crc32c u32 over all before
  *
  *  rewinds   count i32 | (from i64 | to i64) ...
  *  files     end LSN i64 | count i32 | (from LSN i64 | to LSN i64 | id i64 | blocks i32 | batches i64 | dead i64) ...
@@ -258,7 +259,7 @@ final class Image {
             putVarint(out, filed.firstTimestampMs());
             putVarint(out, filed.bytes());
         }
-        write(out, log.producers(), version);
+        ProducerCodec.write(out, log.producers(), version);
         if (extras) {
             writeExtras(out, details, log.cursors(), version);
         }
@@ -344,36 +345,6 @@ final class Image {
         }
     }
 
-    private static void write(DataOutputStream out, Producers producers, int version) throws IOException {
-        boolean idle = producers.idleBelow > 0;
-        putVarint(
-                out,
-                version > 3
-                        ? 2L * producers.all().size() + (idle ? 1 : 0)
-                        : producers.all().size());
-        for (ProducerState producer : producers.all()) {
-            write(out, producer, version);
-        }
-        if (version > 2 && !producers.isBlank()) {
-            putVarint(out, producers.forgottenBelow);
-        }
-        if (idle) {
-            putVarint(out, producers.idleBelow);
-            out.writeInt(producers.idleEpoch);
-        }
-    }
-
-    /** Encodes producers as an image does, which takes a tenth of the memory of their objects. */
-    static byte[] pack(Producers producers) {
-        var bytes = new ByteArrayOutputStream();
-        try {
-            write(new DataOutputStream(bytes), producers, VERSION);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
-        return bytes.toByteArray();
-    }
-
     private static void writePolicy(DataOutputStream out, LogPolicy policy, Compaction compaction) throws IOException {
         putVarint(out, policy.compactByKey() ? 1 : 0);
         putVarint(out, policy.keepDeletesMs());
@@ -423,45 +394,9 @@ final class Image {
         }
     }
 
-    private static void write(DataOutputStream out, ProducerState producer, int version) throws IOException {
-        out.writeLong(producer.id);
-        out.writeInt(producer.epoch);
-        putVarint(out, producer.nextSequence);
-        if (version > 2) {
-            putVarint(out, producer.appended + 1);
-            putVarint(out, producer.ended.size());
-            for (ProducerState.Ended ended : producer.ended) {
-                out.writeInt(ended.epoch());
-                putVarint(out, ended.records() + 1);
-            }
-        }
-        putVarint(out, producer.window.size());
-        for (ProducerState.Accepted batch : producer.window) {
-            putVarint(out, batch.sequence());
-            putVarint(out, batch.count());
-            putVarint(out, batch.offset());
-            putVarint(out, batch.timestampMs());
-        }
-        if (version > 3 && producer.window.isEmpty()) {
-            putVarint(out, producer.seenMs + 1);
-            if (producer.seenMs != ProducerState.NOT_SEEN) {
-                putVarint(out, producer.seenEndOffset);
-            }
-        }
-    }
-
     private static void putText(DataOutputStream out, String text) throws IOException {
         byte[] bytes = Bytes.text(text);
         out.writeShort(bytes.length);
         out.write(bytes);
-    }
-
-    private static void putVarint(DataOutputStream out, long value) throws IOException {
-        long rest = value;
-        while ((rest & ~0x7FL) != 0) {
-            out.writeByte((int) (rest | 0x80));
-            rest >>>= 7;
-        }
-        out.writeByte((int) rest);
     }
 }

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * front: a log that is about to change, and has not been written yet, is copied first. It must be closed.
  */
 public final class ImageCapture implements AutoCloseable {
+    private final Images images;
     private final LogsById byId;
     private final Image.Header header;
     private final IndexFiles files;
@@ -40,6 +41,7 @@ public final class ImageCapture implements AutoCloseable {
      * @param files pinned; closing this object releases them
      */
     ImageCapture(
+            Images images,
             LogsById byId,
             Image.Header header,
             IndexFiles files,
@@ -48,6 +50,7 @@ public final class ImageCapture implements AutoCloseable {
             List<TransactionInfo> transactions,
             PackTable.Saved packs,
             byte[] keys) {
+        this.images = images;
         this.byId = byId;
         this.header = header;
         this.files = files;
@@ -85,7 +88,7 @@ public final class ImageCapture implements AutoCloseable {
         Image.Header whole = header.withLayers(layers());
         Image.Entries entries = plan.added() == null ? entries(new LogIds()) : Image.Entries.NONE;
         try {
-            byId.layers.imageWritten(Image.write(target, whole, entries, transactions, packs, keys));
+            images.layers.imageWritten(Image.write(target, whole, entries, transactions, packs, keys));
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
@@ -188,7 +191,7 @@ public final class ImageCapture implements AutoCloseable {
         if (!closed) {
             closed = true;
             preserved.clear();
-            byId.captures.remove(this);
+            images.captures.remove(this);
             files.close();
         }
     }

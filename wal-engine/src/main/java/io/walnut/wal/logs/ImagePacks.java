@@ -13,8 +13,7 @@ public final class ImagePacks {
     /** Returns all packs, oldest first, including the unused ones that wait for their deletion. */
     public static List<PackUsage> read(InputStream image) throws IOException, MalformedException {
         List<PackUsage> packs = new ArrayList<>();
-        var _ = ImageReader.read(
-                image, _ -> {}, saved -> packs.addAll(saved.packs()), new KeyState(new LogIndex()), (_, _) -> {});
+        var _ = ImageReader.read(image, _ -> {}, saved -> packs.addAll(saved.packs()), _ -> {}, (_, _) -> {});
         return packs;
     }
 }

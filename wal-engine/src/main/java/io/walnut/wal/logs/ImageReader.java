@@ -24,14 +24,15 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /** Decodes and checks an {@link Image}. */
 final class ImageReader {
+    /** Four times what the state of keys can need. */
+    private static final int MAX_KEYS_BYTES = 8 << 20;
+
     private ImageReader() {}
 
     /** Receives the entries of an image or a layer. */
@@ -40,12 +41,17 @@ final class ImageReader {
         void take(long id, @Nullable LogState log) throws MalformedException;
     }
 
+    /** Receives the state of keys, still encoded. */
+    interface KeysTaker {
+        void take(byte[] keys) throws MalformedException;
+    }
+
     /** Reads an image and passes on its logs and transactional ids one by one. They are valid only if this method returns normally. */
     static Header read(
             InputStream source,
             Consumer<TransactionInfo> transactions,
             Consumer<PackTable.Saved> packs,
-            KeyState keys,
+            KeysTaker keys,
             Taker logs)
             throws IOException, MalformedException {
         ImageInput in = new ImageInput(source);
@@ -68,7 +74,7 @@ final class ImageReader {
             }
             if (version > 3) {
                 packs.accept(readPacks(in));
-                keys.restore(readKeys(in));
+                keys.take(readKeys(in));
             }
             int computed = in.checksum();
             int stored = in.i32();
@@ -212,7 +218,7 @@ final class ImageReader {
         long start = in.varint();
         long end = in.varint();
         int flags = in.u8();
-        if ((LogName.problem(name).isPresent() && !name.equals(IdempotencyKeys.LOG_NAME))
+        if ((LogName.problem(name).isPresent() && !name.equals(LogName.IDEMPOTENCY_KEYS))
                 || start < 0
                 || end < start
                 || flags
@@ -244,7 +250,7 @@ final class ImageReader {
             long lastLsn = in.varint();
             log.restoreFiled(new FiledBatches(firstLsn, in.varint(), in.varint(), List.of()), lastLsn);
         }
-        Producers producers = readProducers(in, id, version);
+        Producers producers = ProducerCodec.read(in, id, version);
         LogInfo info = new LogInfo(id, name, start, end, (flags & SEALED) != 0, log.createdMs, lastAppend);
         Map<String, CursorState> cursors = new TreeMap<>();
         log.restore(
@@ -317,7 +323,7 @@ final class ImageReader {
 
     private static byte[] readKeys(ImageInput in) throws IOException, MalformedException {
         long length = in.varint();
-        if (length < 0 || length > KeyState.MAX_IMAGE_BYTES) {
+        if (length < 0 || length > MAX_KEYS_BYTES) {
             throw new MalformedException("image: the state of keys has " + length + " bytes");
         }
         return in.array((int) length);
@@ -353,7 +359,7 @@ final class ImageReader {
                 || id.length() > TransactionInfo.MAX_ID_BYTES
                 || status >= Image.STATUSES.size()
                 || logs < 0
-                || logs > TransactionTable.MAX_LOGS) {
+                || logs > LogSeries.MAX_LOGS) {
             throw new MalformedException("image: a transactional id of " + id.length() + " characters with " + producer
                     + ", status " + status + " and " + logs + " logs");
         }
@@ -420,68 +426,6 @@ final class ImageReader {
                 RecordTimes.of(slotAndFlags, highestMs));
     }
 
-    /** Decodes what {@link Image#pack} has encoded. */
-    static Producers unpack(byte[] packed) {
-        try {
-            return Objects.requireNonNull(readProducers(new ImageInput(packed), 0, VERSION));
-        } catch (IOException | MalformedException e) {
-            throw new IllegalStateException("packed producers cannot be decoded", e);
-        }
-    }
-
-    private static @Nullable Producers readProducers(ImageInput in, long logId, int version)
-            throws IOException, MalformedException {
-        long first = in.varint();
-        long count = version > 3 ? first >> 1 : first;
-        boolean idle = version > 3 && (first & 1) != 0;
-        if (count < 0 || count > Producers.MAX + (version < 3 ? 0 : Producers.MAX_OPENED)) {
-            throw new MalformedException("image: log " + logId + ": " + count + " producers");
-        }
-        if (count == 0 && !idle) {
-            return null;
-        }
-        var producers = new Producers();
-        for (long i = 0; i < count; i++) {
-            ProducerState producer = new ProducerState(in.i64(), in.i32());
-            long nextSequence = in.varint();
-            long opened = version < 3 ? 0 : in.varint();
-            producer.ended = version < 3 ? List.of() : readEnded(in, logId);
-            long window = in.varint();
-            if (window < (version < 3 ? 1 : 0) || window > ProducerState.WINDOW) {
-                throw new MalformedException("image: log " + logId + ": a producer's window of " + window);
-            }
-            for (long j = 0; j < window; j++) {
-                producer.accept(new ProducerState.Accepted(in.varint(), (int) in.varint(), in.varint(), in.varint()));
-            }
-            if (version > 3 && window == 0) {
-                producer.seenMs = in.varint() - 1;
-                producer.seenEndOffset = producer.seenMs == ProducerState.NOT_SEEN ? 0 : in.varint();
-            }
-            producer.nextSequence = nextSequence;
-            producer.appended = opened - 1;
-            producers.restore(producer);
-        }
-        producers.forgottenBelow = version < 3 ? 0 : in.varint();
-        if (idle) {
-            producers.idleBelow = in.varint();
-            producers.idleEpoch = in.i32();
-        }
-        return producers;
-    }
-
-    private static List<ProducerState.Ended> readEnded(ImageInput in, long logId)
-            throws IOException, MalformedException {
-        long count = in.varint();
-        if (count < 0 || count > ProducerState.EPOCHS + 1) {
-            throw new MalformedException("image: log " + logId + ": a producer with " + count + " earlier epochs");
-        }
-        List<ProducerState.Ended> ended = new ArrayList<>();
-        for (long i = 0; i < count; i++) {
-            ended.add(new ProducerState.Ended(in.i32(), in.varint() - 1));
-        }
-        return ended.equals(ProducerState.ZERO_FORGOTTEN) ? ProducerState.ZERO_FORGOTTEN : List.copyOf(ended);
-    }
-
     private static LogDetails readExtras(ImageInput in, LogInfo info, Map<String, CursorState> cursors, int version)
             throws IOException, MalformedException {
         LogSettings settings;
@@ -511,108 +455,5 @@ final class ImageReader {
                                     in.varint()));
         }
         return new LogDetails(info, settings, 0, writerEpoch, Map.of());
-    }
-
-    /** Reads the big-endian fields of an image and computes the checksum of everything read. */
-    private static final class ImageInput {
-        private static final int BUFFER_BYTES = 1 << 16;
-
-        private final InputStream source;
-        private final CRC32C crc = new CRC32C();
-        private final byte[] buffer;
-        private int at;
-        private int counted; // end of the bytes in the buffer that the checksum already includes
-        private int end;
-
-        ImageInput(InputStream source) {
-            this.source = source;
-            this.buffer = new byte[BUFFER_BYTES];
-        }
-
-        ImageInput(byte[] bytes) {
-            this.source = InputStream.nullInputStream();
-            this.buffer = bytes;
-            this.end = bytes.length;
-        }
-
-        /** Reads the next bytes into the buffer. Returns false at the end of the stream. */
-        private boolean fill() throws IOException {
-            crc.update(buffer, counted, at - counted);
-            at = 0;
-            counted = 0;
-            end = Math.max(0, source.read(buffer));
-            return end > 0;
-        }
-
-        int u8() throws IOException {
-            if (at == end && !fill()) {
-                throw new EOFException();
-            }
-            return Byte.toUnsignedInt(buffer[at++]);
-        }
-
-        int u16() throws IOException {
-            return u8() << 8 | u8();
-        }
-
-        int i32() throws IOException {
-            return u16() << 16 | u16();
-        }
-
-        long i64() throws IOException {
-            return (long) i32() << 32 | Integer.toUnsignedLong(i32());
-        }
-
-        long varint() throws IOException, MalformedException {
-            long value = 0;
-            for (int shift = 0; shift < Long.SIZE; shift += 7) {
-                int group = u8();
-                value |= (long) (group & 0x7F) << shift;
-                if (group < 0x80) {
-                    return value;
-                }
-            }
-            throw new MalformedException("image: a number has more than 64 bits");
-        }
-
-        /** Reads a text, which is preceded by its length as a u16. */
-        byte[] text() throws IOException {
-            return array(u16());
-        }
-
-        byte[] array(int length) throws IOException {
-            byte[] bytes = new byte[length];
-            for (int i = 0; i < length; i++) {
-                bytes[i] = (byte) u8();
-            }
-            return bytes;
-        }
-
-        /** Returns the checksum of everything read so far. */
-        int checksum() {
-            crc.update(buffer, counted, at - counted);
-            counted = at;
-            return (int) crc.getValue();
-        }
-
-        /** Reads the rest of the stream. Returns whether its last four bytes are the checksum of everything before them. */
-        boolean endsWithChecksum() throws IOException {
-            int _ = checksum();
-            int last = 0; // the last four bytes, which are not in the checksum yet
-            long bytes = 0;
-            while (!atEnd()) {
-                int next = u8();
-                counted = at;
-                if (bytes++ >= Integer.BYTES) {
-                    crc.update(last >>> 24);
-                }
-                last = last << 8 | next;
-            }
-            return bytes >= Integer.BYTES && (int) crc.getValue() == last;
-        }
-
-        boolean atEnd() throws IOException {
-            return at == end && !fill();
-        }
     }
 }

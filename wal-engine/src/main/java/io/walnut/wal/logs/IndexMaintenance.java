@@ -113,7 +113,7 @@ public final class IndexMaintenance implements Closeable {
 
     /** Returns the files of batches, and then the layers. */
     private static List<IndexFile> allFiles(LogIndex index) {
-        return Stream.concat(index.files().list.stream(), index.byId.layers.files().stream())
+        return Stream.concat(index.files().list.stream(), index.images.layers.files().stream())
                 .toList();
     }
 
@@ -282,8 +282,8 @@ public final class IndexMaintenance implements Closeable {
         if (replaced.removeIf(IndexFiles::retire)) {
             mayDelete = true;
         }
-        if (index.byId.captures.isEmpty() && !layers.equals(index.byId.layers.files())) {
-            layers = index.byId.layers.files();
+        if (!index.images.isCapturing() && !layers.equals(index.images.layers.files())) {
+            layers = index.images.layers.files();
             mayDelete = true;
         }
         if (mayDelete) {
@@ -404,7 +404,7 @@ public final class IndexMaintenance implements Closeable {
 
     private void lose(IndexFile file, UncheckedIOException cause) {
         if (IndexFile.isLayer(file.name)) {
-            index.byId.layers.lose(file);
+            index.images.layers.lose(file);
             repaired.incrementAndGet();
             LOG.warn("the next image replaces the index file {}: {}", file.name, cause.getMessage());
         } else {
@@ -415,7 +415,7 @@ public final class IndexMaintenance implements Closeable {
 
     /** Returns whether the saved images name a file that can no longer be loaded, and that only a new image replaces. */
     public boolean needsImage() {
-        return index.byId.layers.hasLost();
+        return index.images.layers.hasLost();
     }
 
     /** Repairs all files that are known to be damaged, or adds them to the {@link #lostFiles}, without waiting for a step. */
@@ -578,7 +578,7 @@ public final class IndexMaintenance implements Closeable {
      */
     public void verify(String name, IntConsumer pace) {
         try (IndexFiles pinned = index.pinFiles()) {
-            for (IndexFile layer : index.byId.layers.files()) {
+            for (IndexFile layer : index.images.layers.files()) {
                 if (layer.name.equals(name) && !directory.verify(layer, pace)) {
                     wake.run();
                 }

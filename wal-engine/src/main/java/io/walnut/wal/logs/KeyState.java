@@ -9,9 +9,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The part of the state that decides about the {@link KeyChecks} of batches. Its size is bounded. Used by the applying thread. */
 final class KeyState {
-    /** Four times what the state can need. */
-    static final int MAX_IMAGE_BYTES = 8 << 20;
-
     final RecentKeyWrites writes = new RecentKeyWrites();
     final IdempotencyKeys idempotency;
     private final LogIndex index;

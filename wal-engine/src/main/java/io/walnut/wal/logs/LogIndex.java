@@ -53,12 +53,13 @@ import org.jspecify.annotations.Nullable;
  * but the newest batches are in files. The methods that look at batches may then read files, and throw {@link
  * java.io.UncheckedIOException} if that fails.
  */
-public final class LogIndex {
+public final class LogIndex implements LogSeries.Logs {
     /** The result of {@link #neededLsn} if no log has records. */
     public static final long NEEDS_NONE = LogState.NEEDS_NONE;
 
     private final LogsByName byName = new LogsByName();
-    final LogsById byId = new LogsById();
+    final Images images = new Images();
+    final LogsById byId = new LogsById(images);
     private final NeededLsns needed = new NeededLsns();
     private final CursorCommands cursors = new CursorCommands(byId);
     private final AtomicLong batchesInHeap = new AtomicLong();
@@ -555,6 +556,7 @@ public final class LogIndex {
     }
 
     /** Returns the log of that name, if it exists. */
+    @Override
     public Optional<LogInfo> describe(String name) {
         return Optional.ofNullable(byName.get(name)).map(LogState::info).map(info -> rewinds.visible(info));
     }
@@ -687,7 +689,10 @@ public final class LogIndex {
 
     /** Returns the same batches as {@link #locate}, with what a reader needs to explain missing offsets. */
     public Optional<Span> span(long logId, long offset, int limit) {
-        return read(logId, log -> rewinds.visible(new Span(log.info(), log.from(offset, limit), log.compaction())));
+        return read(logId, log -> {
+            Rewinds current = rewinds;
+            return new Span(current.visible(log.info()), current.visible(log.from(offset, limit)), log.compaction());
+        });
     }
 
     /**
@@ -740,7 +745,7 @@ public final class LogIndex {
 
     /** Returns the number of index files. */
     public int fileCount() {
-        return files.list.size() + byId.layers.files().size();
+        return files.list.size() + images.layers.files().size();
     }
 
     /** Returns the number of batches whose locations are in the heap, where each takes about eight bytes. */
@@ -1004,12 +1009,8 @@ public final class LogIndex {
         IndexFiles pinned = pinFiles();
         var header =
                 new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn, List.of());
-        ImageLayers.Plan plan =
-                version >= StateVersion.INDEX_FILES ? byId.layers.plan(byId.size()) : ImageLayers.Plan.ALL_LOGS;
-        var capture = new ImageCapture(
-                byId, header, pinned, plan, neededLsn(), transactions.all(), archive.table.save(), keys.encode());
-        byId.captures.add(capture);
-        return capture;
+        return images.capture(
+                byId, header, pinned, neededLsn(), transactions.all(), archive.table.save(), keys.encode());
     }
 
     /** Returns the names of the index files that an image needs. Reads only its beginning, and does not verify its checksum. */
@@ -1030,12 +1031,12 @@ public final class LogIndex {
         LogIndex index = new LogIndex();
         var inImage = new LogIds();
         Image.Header header = ImageReader.read(
-                source, index.transactions::put, index.archive.table::restore, index.keys, (id, log) -> {
+                source, index.transactions::put, index.archive.table::restore, index.keys::restore, (id, log) -> {
                     inImage.add(id);
                     index.restore(log);
                 });
         if (!header.layers().isEmpty()) {
-            index.byId.layers.restore(header.layers(), inImage);
+            index.images.layers.restore(header.layers(), inImage);
             index.lacksLayers = true;
         }
         index.files = new IndexFiles(null, header.files(), header.filedLsn());
@@ -1058,7 +1059,7 @@ public final class LogIndex {
         byId.put(log);
         if (log.deleted) {
             deleted.add(log);
-        } else if (!log.name().equals(IdempotencyKeys.LOG_NAME)) {
+        } else if (!log.name().equals(LogName.IDEMPOTENCY_KEYS)) {
             byName.put(log);
         }
         needed.update(log);
@@ -1071,11 +1072,11 @@ public final class LogIndex {
 
     void attach(IndexFiles withDirectory, long heapBatches, Runnable wake) throws IOException {
         if (lacksLayers) {
-            byId.layers.load(withDirectory.directory(), (_, log) -> restore(log), nextLogId);
+            images.layers.load(withDirectory.directory(), (_, log) -> restore(log), nextLogId);
             lacksLayers = false;
             updateCatalogVersion();
         }
-        byId.layers.enable(heapBatches);
+        images.layers.enable(heapBatches);
         replaceFiles(withDirectory);
         wakeMaintenance = wake;
         heapLimit = heapBatches;
@@ -1083,8 +1084,7 @@ public final class LogIndex {
 
     /** Returns whether the next image, or one that is being written, may name this layer. */
     synchronized boolean usesLayer(String name) {
-        return byId.layers.uses(name)
-                || byId.captures.stream().anyMatch(capture -> capture.files().contains(name));
+        return images.usesLayer(name);
     }
 
     IndexFiles files() {

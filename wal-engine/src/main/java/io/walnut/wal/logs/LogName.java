@@ -10,6 +10,9 @@ public final class LogName {
     public static final int MAX_LENGTH = 255;
     private static final int SHOWN = 40;
 
+    /** The log that holds the idempotency keys. This is not a valid name, so no client can refer to it. */
+    static final String IDEMPOTENCY_KEYS = "$idempotency-keys";
+
     private LogName() {}
 
     /** Returns a description of what is wrong with the name, or empty if it is valid. */

@@ -99,4 +99,13 @@ public record LogPolicy(
                 changes.getOrDefault(Setting.KEEP_LOCAL_BYTES, keepLocalBytes),
                 changes.getOrDefault(Setting.IDEMPOTENCY_WINDOW_MS, idempotencyWindowMs));
     }
+
+    /** Applies the changes that concern {@link LogSettings}, which is API and therefore knows no {@link Setting}. */
+    static LogSettings changed(LogSettings settings, Map<Setting, Long> changes) {
+        return new LogSettings(
+                changes.getOrDefault(Setting.MAX_AGE_MS, settings.maxAgeMs()),
+                changes.getOrDefault(Setting.MAX_RECORDS, settings.maxRecords()),
+                changes.getOrDefault(Setting.MAX_BYTES, settings.maxBytes()),
+                changes.getOrDefault(Setting.IDLE_SEAL_MS, settings.idleSealMs()));
+    }
 }

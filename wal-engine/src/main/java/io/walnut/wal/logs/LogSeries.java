@@ -1,6 +1,7 @@
 package io.walnut.wal.logs;
 
 import java.time.Duration;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
@@ -34,13 +35,18 @@ public record LogSeries(String name, long firstLogId, int count) {
         return count == 0 ? name : name + "/" + number;
     }
 
+    /** The logs of a state, by name. */
+    public interface Logs {
+        Optional<LogInfo> describe(String name);
+    }
+
     /** Returns whether the logs are still as the creator of the command has seen them. */
-    public boolean isCurrent(LogIndex index) {
-        return index.describe(logName(0))
+    public boolean isCurrent(Logs logs) {
+        return logs.describe(logName(0))
                         .filter(first -> firstLogId == Command.ANY_LOG || first.id() == firstLogId)
                         .isPresent()
                 && IntStream.range(1, count)
-                        .allMatch(number -> index.describe(logName(number)).isPresent())
-                && (count == 0 || index.describe(logName(count)).isEmpty());
+                        .allMatch(number -> logs.describe(logName(number)).isPresent())
+                && (count == 0 || logs.describe(logName(count)).isEmpty());
     }
 }

@@ -1,8 +1,5 @@
 package io.walnut.wal.logs;
 
-import io.walnut.wal.logs.LogPolicy.Setting;
-import java.util.Map;
-
 /**
  * The retention settings of a log. 0 means no limit. The index does not enforce them by itself: the owner of the clock
  * periodically calls {@link LogIndex#due} and applies the commands that it returns.
@@ -38,13 +35,5 @@ public record LogSettings(long maxAgeMs, long maxRecords, long maxBytes, long id
 
     public LogSettings withIdleSealMs(long ms) {
         return new LogSettings(maxAgeMs, maxRecords, maxBytes, ms);
-    }
-
-    LogSettings with(Map<Setting, Long> changes) {
-        return new LogSettings(
-                changes.getOrDefault(Setting.MAX_AGE_MS, maxAgeMs),
-                changes.getOrDefault(Setting.MAX_RECORDS, maxRecords),
-                changes.getOrDefault(Setting.MAX_BYTES, maxBytes),
-                changes.getOrDefault(Setting.IDLE_SEAL_MS, idleSealMs));
     }
 }

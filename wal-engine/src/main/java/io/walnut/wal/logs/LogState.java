@@ -25,9 +25,6 @@ import org.jspecify.annotations.Nullable;
  * completely or not at all. Its timestamps are stored ones, which {@link Rewinds} converts.
  */
 final class LogState extends BatchIndex {
-    /** The value of {@link #neededLsn} for a log without records, which needs nothing in the WAL. */
-    static final long NEEDS_NONE = Long.MAX_VALUE;
-
     /** Logs with more producers are few, and unpacking them would delay an append. */
     private static final int MOST_PACKED = 16;
 
@@ -150,7 +147,7 @@ final class LogState extends BatchIndex {
     synchronized int producerCount() {
         return producers != null
                 ? producers.all().size()
-                : packedProducers != null ? packedProducers[0] / 2 : 0; // see Image
+                : packedProducers != null ? packedProducers[0] / 2 : 0; // see ProducerCodec
     }
 
     synchronized long producerBytes() {
@@ -188,7 +185,7 @@ final class LogState extends BatchIndex {
     }
 
     private static byte @Nullable [] packed(Producers producers) {
-        return producers.isBlank() ? null : Image.pack(producers);
+        return producers.isBlank() ? null : ProducerCodec.pack(producers);
     }
 
     /** Checks or changes the cursors. */
@@ -615,7 +612,7 @@ final class LogState extends BatchIndex {
     }
 
     synchronized void configure(Map<Setting, Long> changes) {
-        alter(settings().with(changes));
+        alter(LogPolicy.changed(settings(), changes));
         LogPolicy changed = policy().with(changes);
         if (changed.keepDeletesMs() != policy().keepDeletesMs()
                 || changed.minCompactionLagMs() != policy().minCompactionLagMs()) {
@@ -794,7 +791,7 @@ final class LogState extends BatchIndex {
     synchronized Producers producers() {
         return producers != null
                 ? producers
-                : packedProducers != null ? ImageReader.unpack(packedProducers) : new Producers();
+                : packedProducers != null ? ProducerCodec.unpack(packedProducers) : new Producers();
     }
 
     /** Restores the state of the log from an image, after its batches were added. Name and id are already set. */

@@ -8,7 +8,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Consumer;
@@ -30,18 +29,30 @@ final class LogsById {
 
     final HeapMeter heap = new HeapMeter(this);
 
-    final ImageLayers layers = new ImageLayers();
-
-    /** The images that are being written. */
-    final List<ImageCapture> captures = new CopyOnWriteArrayList<>();
+    private final Observer images;
 
     /** The logs that the current command has asked for. Used by the applying thread. */
     final List<LogState> changed = new ArrayList<>();
 
+    /** Is called before logs change, so that images need not copy all of them. */
+    interface Observer {
+        /** Offers the last chance to copy a log as it is. */
+        void preserve(LogState log);
+
+        /** Notes that a command creates, changes or deletes this log. */
+        void changed(long logId);
+
+        void allChanged();
+    }
+
+    LogsById(Observer images) {
+        this.images = images;
+    }
+
     /** Adds a log that a command has created. */
     void create(LogState log) {
         changed.add(log);
-        layers.changed(log.id);
+        images.changed(log.id);
         put(log);
     }
 
@@ -86,20 +97,18 @@ final class LogsById {
     void beforeChange(LogState log) {
         preserve(log);
         changed.add(log);
-        layers.changed(log.id);
+        images.changed(log.id);
         heap.beforeChange(log.id);
     }
 
     /** Lets the images that are being written copy a log. Must be called before it changes. */
     void preserve(LogState log) {
-        if (!captures.isEmpty()) {
-            captures.forEach(capture -> capture.preserve(log));
-        }
+        images.preserve(log);
     }
 
     /** Changes all logs in a way that does not concern their readers. */
     void changeAll(Consumer<LogState> change) {
-        layers.clear();
+        images.allChanged();
         inOrder().forEachRemaining(log -> {
             preserve(log);
             heap.beforeChange(log.id);

@@ -114,12 +114,6 @@ record Rewinds(List<Step> steps) {
                 : new LogDetails(visible(log.info()), log.settings(), log.bytes(), log.writerEpoch(), log.cursors());
     }
 
-    LogIndex.Span visible(LogIndex.Span span) {
-        return steps.isEmpty()
-                ? span
-                : new LogIndex.Span(visible(span.log()), visible(span.batches()), span.compaction());
-    }
-
     List<BatchLocation> visible(List<BatchLocation> batches) {
         return steps.isEmpty() ? batches : batches.stream().map(this::visible).toList();
     }

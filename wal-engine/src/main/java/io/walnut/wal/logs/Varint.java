@@ -1,5 +1,8 @@
 package io.walnut.wal.logs;
 
+import java.io.DataOutputStream;
+import java.io.IOException;
+
 /** Variable-length integers in byte arrays, encoded as in Protocol Buffers: base 128, low group first. */
 final class Varint {
     private Varint() {}
@@ -60,5 +63,14 @@ final class Varint {
                 }
             }
         }
+    }
+
+    static void putVarint(DataOutputStream out, long value) throws IOException {
+        long rest = value;
+        while ((rest & ~0x7FL) != 0) {
+            out.writeByte((int) (rest | 0x80));
+            rest >>>= 7;
+        }
+        out.writeByte((int) rest);
     }
 }

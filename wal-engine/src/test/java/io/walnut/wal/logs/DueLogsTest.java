@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class DueLogsTest {
     private static final int LOGS = 100 * LogsById.PAGE;
 
-    private final LogsById byId = new LogsById();
+    private final LogsById byId = new LogsById(new Images());
     private final DueLogs due = new DueLogs(byId);
     private final Map<Long, Long> dueMs = new HashMap<>();
     private int examined;

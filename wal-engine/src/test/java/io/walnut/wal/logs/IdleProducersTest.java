@@ -169,7 +169,7 @@ class IdleProducersTest {
         producers.remember(new AppendItem(LOG, 7, 5, 0, 1, 0, ByteBuffer.allocate(1)), 3, 10);
         producers.resolve(8, 1, 0, 4);
         producers.forgetIdle(11, 20, 4, _ -> false);
-        assertThat(HexFormat.of().formatHex(Image.pack(producers)))
+        assertThat(HexFormat.of().formatHex(ProducerCodec.pack(producers)))
                 .isEqualTo("03" + "0000000000000008" + "00000002" + "00000000" + "1504" + "00" + "04" + "00000005");
     }
 

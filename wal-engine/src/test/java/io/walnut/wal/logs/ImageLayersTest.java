@@ -78,7 +78,7 @@ class ImageLayersTest {
     /** Saves an image, and returns its length plus that of the layers which it has added. */
     private long saveAndMeasure() throws Exception {
         long bytes = LogIndexModelTest.save(index).length;
-        for (IndexFile layer : index.byId.layers.files()) {
+        for (IndexFile layer : index.images.layers.files()) {
             bytes += seenFiles.add(layer.name) ? layer.bytes() : 0;
         }
         return bytes;
@@ -97,7 +97,7 @@ class ImageLayersTest {
     }
 
     private String bottomLayer() {
-        return index.byId.layers.files().getFirst().name;
+        return index.images.layers.files().getFirst().name;
     }
 
     @Test
@@ -167,7 +167,7 @@ class ImageLayersTest {
             assertThat(content(load(image.toByteArray(), files)))
                     .as("seed %d, round %d", SEED, round)
                     .isEqualTo(expected);
-            mostLayers = Math.max(mostLayers, index.byId.layers.files().size());
+            mostLayers = Math.max(mostLayers, index.images.layers.files().size());
             if (random.nextInt(10) == 0) {
                 index = LogIndex.load(new ByteArrayInputStream(LogIndexModelTest.save(index)));
                 storage = FaultyStorage.of(storage.contents());

@@ -280,7 +280,7 @@ final class NaiveLogs {
             return refusal;
         }
         return change(command.name(), command.create() ? 0 : command.logId(), log -> {
-            log.settings = log.settings.with(command.changes());
+            log.settings = LogPolicy.changed(log.settings, command.changes());
             log.policy = log.policy.with(command.changes());
         });
     }

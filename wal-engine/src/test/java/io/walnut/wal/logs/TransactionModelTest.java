@@ -71,7 +71,7 @@ class TransactionModelTest {
             }
         }
         assertThat(seen).contains(Reason.FENCED, Reason.TRANSACTION_STATE, Reason.LOG_SEALED);
-        assertThat(logs.index.byId.layers.files()).isNotEmpty();
+        assertThat(logs.index.images.layers.files()).isNotEmpty();
 
         model.keySet().forEach(name -> logs.apply(new Command.Delete(name, Command.ANY_LOG)));
         for (int round = 1; round <= 2; round++) {
