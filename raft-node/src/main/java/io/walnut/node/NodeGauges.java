@@ -13,7 +13,7 @@ import io.walnut.node.raft.members.Member;
 import io.walnut.node.service.group.GroupLeader;
 import io.walnut.node.service.group.HeapGuard;
 import io.walnut.wal.logs.HeapUsage;
-import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;

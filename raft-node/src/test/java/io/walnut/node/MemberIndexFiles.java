@@ -4,7 +4,7 @@ import static io.walnut.testing.Await.await;
 
 import io.walnut.node.raft.GroupDirectories;
 import io.walnut.node.raft.state.LogsState;
-import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;

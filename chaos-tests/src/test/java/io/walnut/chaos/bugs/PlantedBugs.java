@@ -237,7 +237,7 @@ final class PlantedBugs {
         Suite failedSyncs = suite("wal-engine", "io.walnut.wal.crash.FailedSyncTest");
         Suite crashes = suite("wal-engine", "io.walnut.wal.crash.CrashTest");
         Suite damages = suite("wal-engine", "io.walnut.wal.crash.DamageTest");
-        Suite indexFiles = suite("wal-engine", "io.walnut.wal.logs.IndexMaintenanceTest");
+        Suite indexFiles = suite("wal-engine", "io.walnut.wal.logs.machine.IndexMaintenanceTest");
         return List.of(
                 bug(
                         "index-file-not-synced",
@@ -246,7 +246,7 @@ final class PlantedBugs {
                 bug("index-file-deleted-too-early", suite("wal-engine", "io.walnut.wal.store.LogStoreImagesTest")),
                 bug("index-checksum-ignored", FaultClass.BIT_ROT_METADATA, indexFiles),
                 bug("image-misses-a-preserved-log", indexFiles),
-                bug("image-misses-a-changed-log", suite("wal-engine", "io.walnut.wal.logs.ImageLayersTest")),
+                bug("image-misses-a-changed-log", suite("wal-engine", "io.walnut.wal.logs.machine.ImageLayersTest")),
                 bug("failed-sync-ignored", SYNC_ERROR, failedSyncs),
                 bug("failed-sync-retried", SYNC_ERROR, failedSyncs),
                 bug("durable-out-of-order", POWER_CUT_ONE, crashes),

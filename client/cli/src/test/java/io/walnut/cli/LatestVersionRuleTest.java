@@ -24,7 +24,7 @@ class LatestVersionRuleTest {
     private static final String REPORT_IT = "StateVersion|MemberHealth|ClusterOperations|PeerVersions|UpgradeCommand";
     private static final String SWITCH_TO_IT = "SupportedVersions|UpgradeFinalizer";
     private static final String REFUSE_LATER_ONES =
-            "LogIndex|UnsupportedCommandException|VoteStore|WalRaftLog|StandbyLog|BackupEntries";
+            "LogStateMachine|UnsupportedCommandException|VoteStore|WalRaftLog|StandbyLog|BackupEntries";
 
     @ArchTest
     static final ArchRule noFeatureDependsOnTheLatestVersion = noClasses()

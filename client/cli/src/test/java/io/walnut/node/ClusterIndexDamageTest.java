@@ -14,7 +14,7 @@ import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.WalCorruptException;
-import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;

@@ -8,8 +8,8 @@ import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.wal.logs.IndexMaintenance;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.machine.IndexMaintenance;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,7 +43,7 @@ class ClusterIndexTest {
         }
     }
 
-    private static LogIndex index(StorageCluster cluster, int n) {
+    private static LogStateMachine index(StorageCluster cluster, int n) {
         return cluster.member(n).logs().pages().index();
     }
 

@@ -13,7 +13,7 @@ import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;

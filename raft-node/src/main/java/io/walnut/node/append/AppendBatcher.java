@@ -6,7 +6,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.metrics.TracedAppend;
 import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
-import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.command.Command.AppendItem;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 package io.walnut.node.append;
 
 import io.walnut.node.metrics.AppendTrace;
-import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.command.Command.AppendItem;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;

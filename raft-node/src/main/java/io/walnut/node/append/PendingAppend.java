@@ -1,8 +1,8 @@
 package io.walnut.node.append;
 
 import io.walnut.node.metrics.TracedAppend;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.AppendItem;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 

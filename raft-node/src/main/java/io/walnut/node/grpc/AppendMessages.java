@@ -11,7 +11,7 @@ import io.walnut.protocol.v1.Durability;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.KeyCondition;
 import io.walnut.protocol.v1.ProducerStamp;
-import io.walnut.wal.logs.KeyChecks;
+import io.walnut.wal.logs.command.KeyChecks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;

@@ -1,8 +1,8 @@
 package io.walnut.node.keys;
 
 import io.walnut.node.read.RecordScan;
-import io.walnut.wal.logs.KeyHash;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.command.KeyHash;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

@@ -1,11 +1,11 @@
 package io.walnut.node.keys;
 
 import io.walnut.node.batch.RecordPage;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.FirstAppend;
-import io.walnut.wal.logs.KeyHash;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.FirstAppend;
+import io.walnut.wal.logs.command.KeyHash;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.MalformedRecordException;
@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.CRC32C;
 
-/** Writes and reads the records of {@link LogIndex#idempotencyLog}. */
+/** Writes and reads the records of {@link LogStateMachine#idempotencyLog}. */
 public final class IdempotencyLog {
     /** A lookup that finds a key reads its whole batch. */
     private static final int BATCH_RECORDS = 256;
@@ -28,7 +28,7 @@ public final class IdempotencyLog {
      * Returns the batches that store the keys which are only in the heap, or none if these are few. The batches are conditional, so
      * a command that is repeated or delayed has no effect.
      */
-    public static List<Command.AppendItem> dueBatches(LogIndex index, int entryBytes) {
+    public static List<Command.AppendItem> dueBatches(LogStateMachine index, int entryBytes) {
         LogInfo log = index.idempotencyLog().orElse(null);
         if (log == null) {
             return List.of();

@@ -1,8 +1,8 @@
 package io.walnut.node.keys;
 
 import io.walnut.node.security.OwnerOnly;
-import io.walnut.wal.logs.KeyChecks;
-import io.walnut.wal.logs.KeyHash;
+import io.walnut.wal.logs.command.KeyChecks;
+import io.walnut.wal.logs.command.KeyHash;
 import java.io.BufferedOutputStream;
 import java.io.Closeable;
 import java.io.IOException;

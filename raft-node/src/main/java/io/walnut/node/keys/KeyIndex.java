@@ -5,10 +5,10 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
-import io.walnut.wal.logs.KeyChecks;
-import io.walnut.wal.logs.KeyHash;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.command.KeyChecks;
+import io.walnut.wal.logs.command.KeyHash;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -69,7 +69,7 @@ public final class KeyIndex implements AutoCloseable {
         thread.execute(this::index);
     }
 
-    public LogIndex.Listener listener() {
+    public LogStateMachine.Listener listener() {
         return indexer;
     }
 

@@ -4,7 +4,7 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.DirectoryStream;
@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * Writes, merges and deletes the {@link KeyFile}s of all logs. One thread calls {@link #step}; the other methods are for any thread.
  * Invariant: the files of a log cover its offsets from 0 on, in order and without gaps.
  */
-final class KeyIndexer implements LogIndex.Listener {
+final class KeyIndexer implements LogStateMachine.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(KeyIndexer.class);
 
     // A log gets a new file when it has this many records, or bytes, behind its last one.
@@ -127,7 +127,7 @@ final class KeyIndexer implements LogIndex.Listener {
     }
 
     private boolean isIndexed(long logId) {
-        LogIndex index = pages.index();
+        LogStateMachine index = pages.index();
         return index.policy(logId).compactByKey()
                 || index.idempotencyLog().filter(log -> log.id() == logId).isPresent();
     }

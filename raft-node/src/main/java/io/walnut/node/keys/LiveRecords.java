@@ -1,14 +1,14 @@
 package io.walnut.node.keys;
 
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import org.jspecify.annotations.Nullable;
 
 /** The offsets at which a log has records, at one moment. */
 record LiveRecords(LogInfo log, OffsetRanges removed) {
     /** Returns null if the log does not exist. */
-    static @Nullable LiveRecords of(LogIndex index, long logId) {
+    static @Nullable LiveRecords of(LogStateMachine index, long logId) {
         return index.span(logId, 0, 0)
                 .map(span -> new LiveRecords(span.log(), span.compaction().removed()))
                 .orElse(null);

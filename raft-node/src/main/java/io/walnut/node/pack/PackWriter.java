@@ -1,9 +1,9 @@
 package io.walnut.node.pack;
 
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.command.Command;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -3,13 +3,13 @@ package io.walnut.node.raft;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.PageReader;
-import io.walnut.wal.logs.BatchReader;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.CursorState;
-import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogDetails;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.command.BatchReader;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.IndexMaintenance;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.state.CursorState;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -105,17 +105,17 @@ public final class LogView {
     }
 
     /** Adds a listener, which stays in place when a snapshot is loaded. */
-    public void addListener(LogIndex.Listener listener) {
+    public void addListener(LogStateMachine.Listener listener) {
         state.addListener(listener);
     }
 
-    public void removeListener(LogIndex.Listener listener) {
+    public void removeListener(LogStateMachine.Listener listener) {
         state.removeListener(listener);
     }
 
     /** Returns the number of logs. */
     public int size() {
-        LogIndex index = state.index();
+        LogStateMachine index = state.index();
         return index.size() - (index.idempotencyLog().isPresent() ? 1 : 0);
     }
 }

@@ -6,7 +6,7 @@ import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.security.AccessControl;
 import io.walnut.wal.WalObserver;
 import io.walnut.wal.WalOptions;
-import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

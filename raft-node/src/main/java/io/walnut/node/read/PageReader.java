@@ -5,14 +5,14 @@ import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.batch.RecordPage.Run;
 import io.walnut.node.pack.ArchivedBatch;
-import io.walnut.wal.logs.ArchiveIndex;
 import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.BatchReader;
-import io.walnut.wal.logs.Command.AppendItem;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.command.BatchReader;
+import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.ArchiveIndex;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.MalformedRecordException;
 import java.io.IOException;
@@ -36,7 +36,7 @@ public final class PageReader {
     /** A page ends after so many runs or gaps, even within a batch, so that their framing fits into a message. */
     private static final int MOST_RUNS = 4096;
 
-    private final Supplier<LogIndex> index;
+    private final Supplier<LogStateMachine> index;
     private final BatchReader.Source commands;
     private final ArchiveReader archive;
 
@@ -85,25 +85,25 @@ public final class PageReader {
     }
 
     /** Creates a reader for which archived records are unavailable. */
-    public PageReader(Supplier<LogIndex> index, BatchReader.Source commands) {
+    public PageReader(Supplier<LogStateMachine> index, BatchReader.Source commands) {
         this(index, commands, ArchiveReader.NONE);
     }
 
-    public PageReader(Supplier<LogIndex> index, BatchReader.Source commands, ArchiveReader archive) {
+    public PageReader(Supplier<LogStateMachine> index, BatchReader.Source commands, ArchiveReader archive) {
         this.archive = archive;
         this.index = index;
         this.commands = commands;
     }
 
     /** Returns the index as it is now. After a snapshot has been installed, this is another object. */
-    public LogIndex index() {
+    public LogStateMachine index() {
         return index.get();
     }
 
     /** Reads a page. Empty if the log is gone, or the first offset was trimmed. */
     public Optional<RecordPage> read(long logId, Query query) throws UnreadableException {
         Extents archived = index().archive().extents(logId);
-        LogIndex.Span span =
+        LogStateMachine.Span span =
                 (query.fromOffset < archived.endOffset() ? index().span(logId, 0, 0) : span(logId, query)).orElse(null);
         if (span == null || query.fromOffset < span.log().startOffset()) {
             return Optional.empty();
@@ -176,7 +176,7 @@ public final class PageReader {
         return new Content(bytes, batch.crc32c());
     }
 
-    /** Like {@link LogIndex#locate}, but also finds archived batches, and may then return fewer. */
+    /** Like {@link LogStateMachine#locate}, but also finds archived batches, and may then return fewer. */
     List<BatchLocation> locate(long logId, long offset, int limit) throws ArchiveUnavailableException {
         List<BatchLocation> local =
                 index().locate(logId, offset, limit); // first, because batches only ever move to the archive
@@ -190,7 +190,7 @@ public final class PageReader {
                         .toList();
     }
 
-    /** Like {@link LogIndex#offsetAt}, but also exact for archived records. */
+    /** Like {@link LogStateMachine#offsetAt}, but also exact for archived records. */
     public Optional<Long> offsetAt(long logId, long timestampMs) {
         return refine(
                 logId,
@@ -198,7 +198,7 @@ public final class PageReader {
                 (known, extent, _) -> archive.offsetAt(known, extent, known.storedTime(timestampMs)));
     }
 
-    /** Like {@link LogIndex#skipToRecordTime}, but also skips blocks within an extent. */
+    /** Like {@link LogStateMachine#skipToRecordTime}, but also skips blocks within an extent. */
     public Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs) {
         return refine(
                 logId,
@@ -312,12 +312,12 @@ public final class PageReader {
         return Math.max(offset, Math.min(removed.skip(offset), query.toOffset));
     }
 
-    private Optional<LogIndex.Span> span(long logId, Query query) throws UnreadableException {
+    private Optional<LogStateMachine.Span> span(long logId, Query query) throws UnreadableException {
         // Each batch has a record. One more, because the first batch may have none left at or after the offset.
         long records =
                 Math.min(query.toOffset - query.fromOffset, query.filter == null ? query.maxRecords : MOST_BATCHES);
         int batches = Math.clamp(records, 1, MOST_BATCHES - 1) + 1;
-        LogIndex current = index();
+        LogStateMachine current = index();
         try {
             return current.span(logId, query.fromOffset, batches);
         } catch (UncheckedIOException e) {

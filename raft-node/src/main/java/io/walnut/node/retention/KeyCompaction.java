@@ -2,13 +2,13 @@ package io.walnut.node.retention;
 
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.DeleteHolds;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
 import java.io.IOException;
@@ -98,7 +98,7 @@ final class KeyCompaction {
         this.unstored = unstored;
     }
 
-    /** Compacts the log up to {@link LogIndex#scheduledCompactionEnd}, or else up to {@link LogIndex#compactableEnd}. */
+    /** Compacts the log up to {@link LogStateMachine#scheduledCompactionEnd}, or else up to {@link LogStateMachine#compactableEnd}. */
     void run(boolean scheduled) throws IOException {
         long end;
         try {
@@ -108,7 +108,7 @@ final class KeyCompaction {
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
-        LogIndex.Span span = pages.index().span(logId, 0, 0).orElse(null);
+        LogStateMachine.Span span = pages.index().span(logId, 0, 0).orElse(null);
         if (span == null) {
             return;
         }

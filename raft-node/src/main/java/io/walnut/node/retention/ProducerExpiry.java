@@ -1,9 +1,9 @@
 package io.walnut.node.retention;
 
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.IdleProducers;
-import io.walnut.wal.logs.LogIndex;
-import io.walnut.wal.logs.TransactionalIdShares;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.IdleProducers;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.machine.TransactionalIdShares;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
@@ -27,7 +27,7 @@ public final class ProducerExpiry {
     }
 
     /** Makes room in a crowded table of transactional ids. */
-    void evictTransactionalIds(LogIndex index, LongSupplier clock, int idsPerCommand, Consumer<Command> apply) {
+    void evictTransactionalIds(LogStateMachine index, LongSupplier clock, int idsPerCommand, Consumer<Command> apply) {
         int capacity = TransactionalIdShares.capacity(heapLimitBytes.getAsLong());
         if (index.heapUsage().transactions().count() > capacity) {
             new TransactionalIdShares(index.transactions())
@@ -37,7 +37,7 @@ public final class ProducerExpiry {
     }
 
     /** @param apply returns when the command has been applied, or throws an exception */
-    void round(LogIndex index, LongSupplier clock, Consumer<Command> apply) {
+    void round(LogStateMachine index, LongSupplier clock, Consumer<Command> apply) {
         if (version != index.version()) {
             version = index.version();
             idle.searchAgain();

@@ -1,10 +1,10 @@
 package io.walnut.node.service;
 
 import io.walnut.node.config.NodeConfig;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.state.CursorState;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;

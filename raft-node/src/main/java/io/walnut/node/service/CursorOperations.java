@@ -1,9 +1,9 @@
 package io.walnut.node.service;
 
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 

@@ -1,7 +1,7 @@
 package io.walnut.node.service;
 
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.command.Command;
 import java.util.OptionalLong;
 
 /**

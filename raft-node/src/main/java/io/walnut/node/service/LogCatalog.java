@@ -1,15 +1,15 @@
 package io.walnut.node.service;
 
 import io.walnut.node.security.Scope;
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
-import io.walnut.wal.logs.LogSeries;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

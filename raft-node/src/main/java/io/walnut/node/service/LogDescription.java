@@ -1,9 +1,9 @@
 package io.walnut.node.service;
 
-import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.state.CursorState;
 import java.util.List;
 
 /**

@@ -1,10 +1,10 @@
 package io.walnut.node.service;
 
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.AppendItem;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 

@@ -4,10 +4,7 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyIndex;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
-import io.walnut.wal.logs.Backlogs;
-import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
@@ -16,6 +13,9 @@ import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.machine.Backlogs;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.state.CursorState;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
@@ -47,10 +47,10 @@ public interface LogReplica {
     /** Returns the offset of the first record appended at or after a time, or the end of the log. Empty if the log is gone. */
     Optional<Long> offsetAt(long logId, long timestampMs);
 
-    /** See {@link LogIndex#skipToRecordTime}. */
+    /** See {@link LogStateMachine#skipToRecordTime}. */
     Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs);
 
-    /** See {@link LogIndex#highestRecordTime}. */
+    /** See {@link LogStateMachine#highestRecordTime}. */
     Optional<Long> highestRecordTime(long logId, long toOffset);
 
     /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */
@@ -65,7 +65,7 @@ public interface LogReplica {
      */
     RecordPage read(LogInfo log, PageReader.Query query, Consumer<Runnable> release) throws ServiceException;
 
-    /** See {@link LogIndex#creationRequest}. */
+    /** See {@link LogStateMachine#creationRequest}. */
     OptionalLong creationRequest(long logId);
 
     /** Like {@link KeyIndex#newest}, but also empty if the record has outlived its time to live. */
@@ -74,10 +74,10 @@ public interface LogReplica {
     /** See {@link KeyIndex#mayHaveUnstableRecord}. */
     boolean mayHaveUnstableRecord(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException;
 
-    /** See {@link LogIndex#keyWriteCount}. */
+    /** See {@link LogStateMachine#keyWriteCount}. */
     long keyWriteCount();
 
-    /** See {@link LogIndex#idempotencyLog}. */
+    /** See {@link LogStateMachine#idempotencyLog}. */
     Optional<LogInfo> idempotencyLog();
 
     /** Returns the cursors of a log, sorted by name. */
@@ -98,10 +98,10 @@ public interface LogReplica {
     /** Returns the retention settings of a log; no limits if the log is gone. */
     LogSettings settings(long logId);
 
-    /** See {@link LogIndex#attributes}. */
+    /** See {@link LogStateMachine#attributes}. */
     String attributes(long logId);
 
-    /** See {@link LogIndex#producer}. */
+    /** See {@link LogStateMachine#producer}. */
     Optional<ProducerPosition> producer(long logId, long producerId);
 
     /** Returns the number of records between the start and the end of a log that compactions and aborts have removed. */
@@ -113,10 +113,10 @@ public interface LogReplica {
     /** Returns the number of records that a log has from an offset on, without those that were trimmed or compacted. */
     long recordsFrom(LogInfo log, long offset);
 
-    /** Returns the {@linkplain LogIndex#stableOffset stable offset} of a log, but at most the end that {@code log} shows. */
+    /** Returns the {@linkplain LogStateMachine#stableOffset stable offset} of a log, but at most the end that {@code log} shows. */
     long stableOffset(LogInfo log);
 
-    /** See {@link LogIndex#openTransactions}. */
+    /** See {@link LogStateMachine#openTransactions}. */
     List<OpenTransaction> openTransactions(long logId);
 
     /** Returns a transactional id, if this node knows it. */
@@ -141,7 +141,7 @@ public interface LogReplica {
     CompletableFuture<?> readBarrier();
 
     /** Tells the listener which logs change, and when a snapshot has replaced all of them. */
-    void addListener(LogIndex.Listener listener);
+    void addListener(LogStateMachine.Listener listener);
 
-    void removeListener(LogIndex.Listener listener);
+    void removeListener(LogStateMachine.Listener listener);
 }

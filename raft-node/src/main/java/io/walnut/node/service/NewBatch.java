@@ -1,10 +1,10 @@
 package io.walnut.node.service;
 
 import io.walnut.node.batch.PlainBatch;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.KeyChecks;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.RecordTimes;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.KeyChecks;
 import java.nio.ByteBuffer;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;

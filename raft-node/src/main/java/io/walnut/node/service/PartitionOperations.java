@@ -2,8 +2,8 @@ package io.walnut.node.service;
 
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
-import io.walnut.wal.logs.LogSeries;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.LogSeries;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Supplier;

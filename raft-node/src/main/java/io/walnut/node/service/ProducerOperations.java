@@ -1,9 +1,9 @@
 package io.walnut.node.service;
 
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
 import java.util.Optional;
 
 /** Opens, removes and resolves the producers by which a log recognises retries. Thread-safe. */

@@ -1,6 +1,6 @@
 package io.walnut.node.service;
 
-import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.command.Command;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -2,7 +2,7 @@ package io.walnut.node.service;
 
 import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
@@ -22,7 +22,7 @@ import java.util.concurrent.locks.LockSupport;
  * just queues the log, and a separate thread wakes its tails, of which there may be thousands. That thread also wakes the tails whose
  * heartbeat is due, and those that must leave a stale node. Thread-safe.
  */
-final class TailWaiters implements LogIndex.Listener, AutoCloseable {
+final class TailWaiters implements LogStateMachine.Listener, AutoCloseable {
     /** Heartbeats are sent in steps of this length, so that those of one connection share a write. */
     static final Duration TICK = Duration.ofMillis(100);
 

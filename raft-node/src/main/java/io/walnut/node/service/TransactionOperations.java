@@ -1,11 +1,11 @@
 package io.walnut.node.service;
 
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.TransactionInfo;
-import io.walnut.wal.logs.TransactionalIdShares;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.TransactionalIdShares;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;

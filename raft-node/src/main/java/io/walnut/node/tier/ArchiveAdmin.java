@@ -1,12 +1,12 @@
 package io.walnut.node.tier;
 
 import io.walnut.node.task.Environment;
-import io.walnut.wal.logs.ArchiveIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
+import io.walnut.wal.logs.machine.ArchiveIndex;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;

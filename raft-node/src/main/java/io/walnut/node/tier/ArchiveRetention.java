@@ -2,10 +2,10 @@ package io.walnut.node.tier;
 
 import io.walnut.node.config.TierConfig;
 import io.walnut.node.read.ArchiveReader;
-import io.walnut.wal.logs.ArchiveIndex;
 import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.ArchiveIndex;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.List;

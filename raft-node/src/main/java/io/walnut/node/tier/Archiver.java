@@ -3,11 +3,11 @@ package io.walnut.node.tier;
 import io.walnut.node.config.TierConfig;
 import io.walnut.node.pack.ArchiveBlock;
 import io.walnut.node.pack.ExtentWriter;
-import io.walnut.wal.logs.ArchiveIndex;
 import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.machine.ArchiveIndex;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -95,7 +95,7 @@ final class Archiver {
     }
 
     private boolean isLocal(long logId, long offset) {
-        LogIndex index = member.index();
+        LogStateMachine index = member.index();
         return index.policy(logId).archives()
                 && offset >= index.archive().extents(logId).endOffset()
                 && index.describe(logId)
@@ -191,11 +191,11 @@ final class Archiver {
     }
 
     private List<ExtentWriter> encode(TierMember.Round round, List<Share> shares) {
-        LogIndex index = member.index();
+        LogStateMachine index = member.index();
         Map<Extent, List<ArchiveBlock>> old = readJoined(index.archive(), shares);
         var copier = new BatchCopier(member);
         for (Share share : shares) {
-            LogIndex.Span log = index.span(share.logId, 0, 0).orElse(null);
+            LogStateMachine.Span log = index.span(share.logId, 0, 0).orElse(null);
             if (log != null) {
                 List<Extent> joined = old.keySet().containsAll(share.joined) ? share.joined : List.of();
                 long from = joined.isEmpty()

@@ -6,10 +6,10 @@ import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.service.group.GroupLeader;
 import io.walnut.node.task.Environment;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -41,7 +41,7 @@ record GroupTierMember(RaftMember group, GroupLeader leader, NodeConfig config) 
     }
 
     @Override
-    public LogIndex index() {
+    public LogStateMachine index() {
         return group.logs().pages().index();
     }
 

@@ -1,9 +1,9 @@
 package io.walnut.node.tier;
 
 import io.walnut.node.config.TierConfig;
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -3,13 +3,13 @@ package io.walnut.node.tier;
 import io.walnut.node.config.TierConfig;
 import io.walnut.node.pack.ArchiveBlock;
 import io.walnut.node.pack.ExtentWriter;
-import io.walnut.wal.logs.ArchiveIndex;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
+import io.walnut.wal.logs.machine.ArchiveIndex;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -91,7 +91,7 @@ final class PackRewriter {
         var salvage = new PackSalvage(store, pack);
         List<ExtentWriter> copies = new ArrayList<>();
         for (Extent extent : member.index().archive().extentsIn(Set.of(pack.id()))) {
-            LogIndex.Span log = member.index().span(extent.logId(), 0, 0).orElse(null);
+            LogStateMachine.Span log = member.index().span(extent.logId(), 0, 0).orElse(null);
             if (log == null
                     || log.log().startOffset() >= extent.toOffset()
                     || copies.size() == publisher.maxExtents()) {

@@ -2,9 +2,9 @@ package io.walnut.node.tier;
 
 import io.walnut.node.config.TierConfig;
 import io.walnut.node.read.ArchiveUnavailableException;
-import io.walnut.wal.logs.ArchiveIndex;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.machine.ArchiveIndex;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;

@@ -1,11 +1,11 @@
 package io.walnut.node.tier;
 
 import io.walnut.node.config.TierConfig;
-import io.walnut.wal.logs.ArchiveIndex;
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.ArchiveIndex;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.BitSet;

@@ -1,8 +1,8 @@
 package io.walnut.node.tier;
 
 import io.walnut.node.task.Environment;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -13,7 +13,7 @@ interface TierMember {
     Environment environment();
 
     /** Returns the applied state. After a snapshot has been installed, this is another object. */
-    LogIndex index();
+    LogStateMachine index();
 
     /** Reads and verifies a command in the WAL. */
     ByteBuffer readCommand(long lsn) throws IOException;

@@ -8,15 +8,15 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.FirstAppend;
-import io.walnut.wal.logs.KeyChecks;
-import io.walnut.wal.logs.KeyHash;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.FirstAppend;
+import io.walnut.wal.logs.command.KeyChecks;
+import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.record.BatchWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -51,7 +51,7 @@ class KeyIndexTest {
     private final Map<Long, ByteBuffer> wal = new ConcurrentHashMap<>();
     private final Set<Long> lost = ConcurrentHashMap.newKeySet();
     private final AtomicLong reads = new AtomicLong();
-    private volatile LogIndex logs = new LogIndex();
+    private volatile LogStateMachine logs = new LogStateMachine();
     private final PageReader pages = new PageReader(() -> logs, lsn -> {
         reads.incrementAndGet();
         if (lost.contains(lsn)) {
@@ -64,7 +64,7 @@ class KeyIndexTest {
 
     @BeforeEach
     void createLog() {
-        logs = new LogIndex();
+        logs = new LogStateMachine();
         newest.clear();
         apply(new Command.Upgrade(3));
         apply(new Command.Configure(1, "a", 0, true, Map.of(Setting.COMPACT_BY_KEY, 1L)));

@@ -10,13 +10,13 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
 import io.walnut.protocol.v1.Record;
 import io.walnut.protocol.v1.RecordBatch;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.DeleteHolds;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.record.BatchView;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -51,7 +51,7 @@ class KeyCompactionTest {
 
     private static final class Log {
         final Map<Long, DeleteHolds> unstored = new HashMap<>();
-        LogIndex index = new LogIndex();
+        LogStateMachine index = new LogStateMachine();
         final List<ByteBuffer> commands = new ArrayList<>();
         int entriesRead;
         final PageReader pages = new PageReader(() -> index, lsn -> {
@@ -313,7 +313,7 @@ class KeyCompactionTest {
         assertThat(log.compactAfter(1)).containsExactly(1L);
         var image = new ByteArrayOutputStream();
         log.index.save(image);
-        log.index = LogIndex.load(new ByteArrayInputStream(image.toByteArray()));
+        log.index = LogStateMachine.load(new ByteArrayInputStream(image.toByteArray()));
         log.unstored.clear();
         assertThat(log.compactAfter(KEEP_DELETES_MS - 2)).containsExactly(1L);
         assertThat(log.compactAfter(1)).isEmpty();
@@ -411,7 +411,7 @@ class KeyCompactionTest {
         assertThat(log.index.dueToBeCompacted(log.now - 1)).isEmpty();
         assertThat(log.index.dueToBeCompacted(log.now)).containsExactly(1L);
         assertThat(log.compact(bounds, 1)).isTrue();
-        assertThat(log.index.neededLsn()).isEqualTo(LogIndex.NEEDS_NONE);
+        assertThat(log.index.neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
     }
 
     @Test

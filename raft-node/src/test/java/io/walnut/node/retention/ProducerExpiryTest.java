@@ -3,11 +3,11 @@ package io.walnut.node.retention;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.Command.AppendItem;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 class ProducerExpiryTest {
     private static final long DAY = 86_400_000;
 
-    private final LogIndex index = new LogIndex();
+    private final LogStateMachine index = new LogStateMachine();
     private final ProducerExpiry expiry = new ProducerExpiry(Duration.ofDays(1), () -> 1 << 20);
     private long lsn;
 

@@ -10,12 +10,7 @@ import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.StoredBatch;
-import io.walnut.wal.logs.Backlogs;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.Command.AppendItem;
-import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
@@ -26,8 +21,13 @@ import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.Backlogs;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.state.CursorState;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -47,7 +47,7 @@ import org.jspecify.annotations.Nullable;
 public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
     private final TreeMap<String, LogInfo> logs = new TreeMap<>();
     private final Map<Long, List<StoredBatch>> batches = new HashMap<>();
-    private final List<LogIndex.Listener> logListeners = new CopyOnWriteArrayList<>();
+    private final List<LogStateMachine.Listener> logListeners = new CopyOnWriteArrayList<>();
     /** How often each name was looked up. */
     private final Map<String, Integer> lookups = new HashMap<>();
 
@@ -188,7 +188,7 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
         synchronized (this) {
             logs.remove(name);
         }
-        logListeners.forEach(LogIndex.Listener::replaced);
+        logListeners.forEach(LogStateMachine.Listener::replaced);
     }
 
     public synchronized int lookups(String name) {
@@ -419,12 +419,12 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
     }
 
     @Override
-    public void addListener(LogIndex.Listener listener) {
+    public void addListener(LogStateMachine.Listener listener) {
         logListeners.add(listener);
     }
 
     @Override
-    public void removeListener(LogIndex.Listener listener) {
+    public void removeListener(LogStateMachine.Listener listener) {
         logListeners.remove(listener);
     }
 
@@ -462,7 +462,7 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
 
     @Override
     public Backlogs backlogs() {
-        return new Backlogs(new LogIndex());
+        return new Backlogs(new LogStateMachine());
     }
 
     @Override

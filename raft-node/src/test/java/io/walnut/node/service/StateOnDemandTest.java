@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.service.ServiceException.Code;
-import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

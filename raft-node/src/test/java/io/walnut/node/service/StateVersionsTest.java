@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;

@@ -12,7 +12,7 @@ import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordHash;
 import io.walnut.node.task.Environment;
-import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;

@@ -3,10 +3,10 @@ package io.walnut.node.tier;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Collections;

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.raft.vote.ConfirmedPack;
 import io.walnut.node.task.Environment;
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;

@@ -2,7 +2,7 @@ package io.walnut.node.tier;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.HashSet;

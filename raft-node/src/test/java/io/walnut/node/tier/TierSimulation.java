@@ -11,8 +11,6 @@ import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.RecordBatch;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.MalformedException;
@@ -20,6 +18,8 @@ import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -47,8 +47,8 @@ final class TierSimulation implements AutoCloseable {
     final Map<String, Instant> lineage;
     final NavigableMap<Long, ByteBuffer> wal = new ConcurrentSkipListMap<>();
     final Set<Long> lostLsns = new HashSet<>();
-    final LogIndex index = new LogIndex();
-    final LogIndex model = new LogIndex();
+    final LogStateMachine index = new LogStateMachine();
+    final LogStateMachine model = new LogStateMachine();
     long nowMs = 1_000_000;
     boolean shortOfSpace;
     List<String> voters = List.of();
@@ -261,7 +261,7 @@ final class TierSimulation implements AutoCloseable {
         }
 
         @Override
-        public LogIndex index() {
+        public LogStateMachine index() {
             return index;
         }
 

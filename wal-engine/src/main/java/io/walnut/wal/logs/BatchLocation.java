@@ -23,12 +23,12 @@ public record BatchLocation(
     }
 
     /** Returns the slot, with the flags of the record times in its lowest bits. */
-    long slotAndFlags() {
+    public long slotAndFlags() {
         return ((long) slot << RecordTimes.FLAG_BITS) | recordTimes.flags();
     }
 
     /** Returns the highest record time as chunks and images store it: relative to the append, which it is usually close to. */
-    long storedRecordTime() {
+    public long storedRecordTime() {
         return Varint.zigzag(recordTimes.highestMs() - timestampMs);
     }
 }

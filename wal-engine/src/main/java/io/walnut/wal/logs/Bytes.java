@@ -6,7 +6,7 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 
 /** Reads the little-endian fields of commands and results. Checks every length before it allocates memory for it. */
-final class Bytes {
+public final class Bytes {
     private static final int MAX_TEXT_BYTES = 0xFFFF;
 
     private final ByteBuffer source;
@@ -16,12 +16,12 @@ final class Bytes {
     }
 
     /** Decodes a value from its fields. */
-    interface Decoder<T> {
+    public interface Decoder<T> {
         T decode(Bytes bytes) throws MalformedException;
     }
 
     /** Decodes all of {@code source}. Missing or extra bytes make it malformed. */
-    static <T> T decode(String what, ByteBuffer source, Decoder<T> decoder) throws MalformedException {
+    public static <T> T decode(String what, ByteBuffer source, Decoder<T> decoder) throws MalformedException {
         Bytes bytes = new Bytes(source);
         T value;
         try {
@@ -35,25 +35,25 @@ final class Bytes {
         return value;
     }
 
-    int u8() {
+    public int u8() {
         return Byte.toUnsignedInt(source.get());
     }
 
-    int i32() {
+    public int i32() {
         return source.getInt();
     }
 
-    long i64() {
+    public long i64() {
         return source.getLong();
     }
 
-    byte[] array(int length) {
+    public byte[] array(int length) {
         byte[] bytes = new byte[length];
         source.get(bytes);
         return bytes;
     }
 
-    String string() throws MalformedException {
+    public String string() throws MalformedException {
         int length = Short.toUnsignedInt(source.getShort());
         if (length > source.remaining()) {
             throw new MalformedException("text of " + length + " bytes, " + source.remaining() + " left");
@@ -64,7 +64,7 @@ final class Bytes {
     }
 
     /** Returns a view of the next bytes, which are preceded by their length. */
-    ByteBuffer view() throws MalformedException {
+    public ByteBuffer view() throws MalformedException {
         int length = source.getInt();
         if (length < 0 || length > source.remaining()) {
             throw new MalformedException("bytes: length " + length + ", " + source.remaining() + " left");
@@ -74,12 +74,12 @@ final class Bytes {
         return view;
     }
 
-    int remaining() {
+    public int remaining() {
         return source.remaining();
     }
 
     /** Encodes a text whose length must fit into the u16 in front of it. */
-    static byte[] text(String text) {
+    public static byte[] text(String text) {
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
         if (bytes.length > MAX_TEXT_BYTES) {
             throw new IllegalArgumentException(
@@ -88,7 +88,7 @@ final class Bytes {
         return bytes;
     }
 
-    static void putString(ByteBuffer target, byte[] text) {
+    public static void putString(ByteBuffer target, byte[] text) {
         target.putShort((short) text.length).put(text);
     }
 }

@@ -47,7 +47,7 @@ public record HeapUsage(
                 + transactions.bytes;
     }
 
-    HeapUsage plusLogBytes(long more) {
+    public HeapUsage plusLogBytes(long more) {
         return new HeapUsage(
                 new Amount(logs.count, logs.bytes + more), cursors, producers, compactedRanges, batches, transactions);
     }

@@ -6,7 +6,7 @@ import java.io.InputStream;
 import java.util.zip.CRC32C;
 
 /** Reads the big-endian fields of an image and computes the checksum of everything read. */
-final class ImageInput {
+public final class ImageInput {
     private static final int BUFFER_BYTES = 1 << 16;
 
     private final InputStream source;
@@ -16,12 +16,12 @@ final class ImageInput {
     private int counted; // end of the bytes in the buffer that the checksum already includes
     private int end;
 
-    ImageInput(InputStream source) {
+    public ImageInput(InputStream source) {
         this.source = source;
         this.buffer = new byte[BUFFER_BYTES];
     }
 
-    ImageInput(byte[] bytes) {
+    public ImageInput(byte[] bytes) {
         this.source = InputStream.nullInputStream();
         this.buffer = bytes;
         this.end = bytes.length;
@@ -36,7 +36,7 @@ final class ImageInput {
         return end > 0;
     }
 
-    int u8() throws IOException {
+    public int u8() throws IOException {
         if (at == end && !fill()) {
             throw new EOFException();
         }
@@ -47,15 +47,15 @@ final class ImageInput {
         return u8() << 8 | u8();
     }
 
-    int i32() throws IOException {
+    public int i32() throws IOException {
         return u16() << 16 | u16();
     }
 
-    long i64() throws IOException {
+    public long i64() throws IOException {
         return (long) i32() << 32 | Integer.toUnsignedLong(i32());
     }
 
-    long varint() throws IOException, MalformedException {
+    public long varint() throws IOException, MalformedException {
         long value = 0;
         for (int shift = 0; shift < Long.SIZE; shift += 7) {
             int group = u8();
@@ -68,11 +68,11 @@ final class ImageInput {
     }
 
     /** Reads a text, which is preceded by its length as a u16. */
-    byte[] text() throws IOException {
+    public byte[] text() throws IOException {
         return array(u16());
     }
 
-    byte[] array(int length) throws IOException {
+    public byte[] array(int length) throws IOException {
         byte[] bytes = new byte[length];
         for (int i = 0; i < length; i++) {
             bytes[i] = (byte) u8();
@@ -81,14 +81,14 @@ final class ImageInput {
     }
 
     /** Returns the checksum of everything read so far. */
-    int checksum() {
+    public int checksum() {
         crc.update(buffer, counted, at - counted);
         counted = at;
         return (int) crc.getValue();
     }
 
     /** Reads the rest of the stream. Returns whether its last four bytes are the checksum of everything before them. */
-    boolean endsWithChecksum() throws IOException {
+    public boolean endsWithChecksum() throws IOException {
         int _ = checksum();
         int last = 0; // the last four bytes, which are not in the checksum yet
         long bytes = 0;
@@ -103,7 +103,7 @@ final class ImageInput {
         return bytes >= Integer.BYTES && (int) crc.getValue() == last;
     }
 
-    boolean atEnd() throws IOException {
+    public boolean atEnd() throws IOException {
         return at == end && !fill();
     }
 }

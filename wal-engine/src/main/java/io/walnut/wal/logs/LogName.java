@@ -11,7 +11,7 @@ public final class LogName {
     private static final int SHOWN = 40;
 
     /** The log that holds the idempotency keys. This is not a valid name, so no client can refer to it. */
-    static final String IDEMPOTENCY_KEYS = "$idempotency-keys";
+    public static final String IDEMPOTENCY_KEYS = "$idempotency-keys";
 
     private LogName() {}
 

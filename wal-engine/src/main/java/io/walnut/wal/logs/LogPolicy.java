@@ -6,7 +6,7 @@ import java.util.Map;
 /**
  * The settings of a log that the creator of commands enforces; the index only stores them. 0 means no limit.
  *
- * @param compactByKey whether {@link Command.Compact} may remove records
+ * @param compactByKey whether {@code Command.Compact} may remove records
  * @param keepDeletesMs how long a compaction keeps a delete after removing the value that it hides; 0 for the default
  * @param codec number of the codec for new batches; 0 for no compression
  * @param minCompactionLagMs a compaction leaves out the records that were appended less than this long ago
@@ -65,7 +65,7 @@ public record LogPolicy(
         KEEP_LOCAL_BYTES(13),
         IDEMPOTENCY_WINDOW_MS(14);
 
-        final int number;
+        public final int number;
 
         Setting(int number) {
             this.number = number;
@@ -76,7 +76,7 @@ public record LogPolicy(
             return number >= MIN_COMPACTION_LAG_MS.number ? 3 : 2;
         }
 
-        static Setting of(int number) throws MalformedException {
+        public static Setting of(int number) throws MalformedException {
             for (Setting setting : values()) {
                 if (setting.number == number) {
                     return setting;
@@ -86,7 +86,7 @@ public record LogPolicy(
         }
     }
 
-    LogPolicy with(Map<Setting, Long> changes) {
+    public LogPolicy with(Map<Setting, Long> changes) {
         return new LogPolicy(
                 changes.getOrDefault(Setting.COMPACT_BY_KEY, compactByKey ? 1L : 0L) != 0,
                 changes.getOrDefault(Setting.KEEP_DELETES_MS, keepDeletesMs),
@@ -101,7 +101,7 @@ public record LogPolicy(
     }
 
     /** Applies the changes that concern {@link LogSettings}, which is API and therefore knows no {@link Setting}. */
-    static LogSettings changed(LogSettings settings, Map<Setting, Long> changes) {
+    public static LogSettings changed(LogSettings settings, Map<Setting, Long> changes) {
         return new LogSettings(
                 changes.getOrDefault(Setting.MAX_AGE_MS, settings.maxAgeMs()),
                 changes.getOrDefault(Setting.MAX_RECORDS, settings.maxRecords()),

@@ -1,10 +1,10 @@
 package io.walnut.wal.logs;
 
 /** Thrown if a command has an encoding, a kind, a setting or a version of the state that only a later release can have written. */
-final class NewerCommandException extends MalformedException {
+public final class NewerCommandException extends MalformedException {
     private static final long serialVersionUID = 1L;
 
-    NewerCommandException(String message) {
+    public NewerCommandException(String message) {
         super(message);
     }
 }

@@ -4,7 +4,7 @@ package io.walnut.wal.logs;
 public final class NewerImageException extends MalformedException {
     private static final long serialVersionUID = 1L;
 
-    NewerImageException(String message) {
+    public NewerImageException(String message) {
         super(message);
     }
 }

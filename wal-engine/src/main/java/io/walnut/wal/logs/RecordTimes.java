@@ -16,29 +16,29 @@ public record RecordTimes(long highestMs, boolean usesAppendTime) {
     public static final RecordTimes APPEND_TIME = new RecordTimes(Long.MIN_VALUE, true);
 
     /** Commands, images and chunks store this many flags, followed by {@code highestMs} only if {@link #OWN} is set. */
-    static final int FLAG_BITS = 2;
+    public static final int FLAG_BITS = 2;
 
-    static final int APPENDED = 1;
-    static final int OWN = 2;
+    public static final int APPENDED = 1;
+    public static final int OWN = 2;
 
-    int flags() {
+    public int flags() {
         if (highestMs == impliedMs(usesAppendTime)) {
             return usesAppendTime ? APPENDED : 0;
         }
         return usesAppendTime ? OWN | APPENDED : OWN;
     }
 
-    boolean storesHighest() {
+    public boolean storesHighest() {
         return (flags() & OWN) != 0;
     }
 
     /** Returns the value of {@code highestMs} that is not stored. */
-    static long impliedMs(boolean usesAppendTime) {
+    public static long impliedMs(boolean usesAppendTime) {
         return usesAppendTime ? Long.MIN_VALUE : Long.MAX_VALUE;
     }
 
     /** @param highestMs ignored unless {@link #OWN} is set */
-    static RecordTimes of(long flags, long highestMs) {
+    public static RecordTimes of(long flags, long highestMs) {
         boolean appended = (flags & APPENDED) != 0;
         return (flags & OWN) != 0 ? new RecordTimes(highestMs, appended) : appended ? APPEND_TIME : UNKNOWN;
     }

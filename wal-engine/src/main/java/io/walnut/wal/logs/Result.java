@@ -69,7 +69,7 @@ public sealed interface Result {
         CURSOR_MOVED(12),
         CURSOR_LEASED(13),
         TOO_MANY_PRODUCERS(14),
-        /** A {@link LogSeries} has another size than the command expected. */
+        /** A {@code LogSeries} has another size than the command expected. */
         SERIES_CHANGED(15),
         /** The transactional id is unknown, or belongs to another producer id. */
         UNKNOWN_TRANSACTION(16),
@@ -83,7 +83,7 @@ public sealed interface Result {
         KEY_MISMATCH(20),
         /** The idempotency key is in use for other records. */
         IDEMPOTENCY_CONFLICT(21),
-        /** The {@link KeyChecks} may be out of date, and must be looked up again. */
+        /** The {@code KeyChecks} may be out of date, and must be looked up again. */
         STALE_LOOKUP(22),
         /** Too many idempotency keys are only in the heap. */
         TOO_MANY_KEYS(23);

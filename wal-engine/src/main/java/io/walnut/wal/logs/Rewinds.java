@@ -17,33 +17,33 @@ import java.util.stream.Stream;
  *
  * A rewind changes no stored timestamp, so it can be undone if the clock that asked for it turns out to have been behind.
  */
-record Rewinds(List<Step> steps) {
-    static final Rewinds NONE = new Rewinds(List.of());
+public record Rewinds(List<Step> steps) {
+    public static final Rewinds NONE = new Rewinds(List.of());
 
     /** Maximum number of rewinds that a state keeps. */
-    static final int MAX = 1_000;
+    public static final int MAX = 1_000;
 
     /** The visible time went back from {@code fromMs} to {@code toMs}. Invariant: {@code 0 <= toMs < fromMs}. */
-    record Step(long fromMs, long toMs) {
-        long distanceMs() {
+    public record Step(long fromMs, long toMs) {
+        public long distanceMs() {
             return fromMs - toMs;
         }
 
-        long apply(long timeMs) {
+        public long apply(long timeMs) {
             return timeMs <= toMs ? timeMs : Math.max(toMs, timeMs - distanceMs());
         }
     }
 
-    Rewinds {
+    public Rewinds {
         steps = List.copyOf(steps);
     }
 
-    Rewinds then(Step step) {
+    public Rewinds then(Step step) {
         return new Rewinds(Stream.concat(steps.stream(), Stream.of(step)).toList());
     }
 
     /** Returns the time that users see for a stored timestamp. */
-    long visible(long storedMs) {
+    public long visible(long storedMs) {
         long timeMs = storedMs;
         for (int i = 0; i < steps.size(); i++) {
             timeMs = steps.get(i).apply(timeMs);
@@ -52,7 +52,7 @@ record Rewinds(List<Step> steps) {
     }
 
     /** Returns the lowest stored timestamp that users see as this time or a later one. */
-    long stored(long visibleMs) {
+    public long stored(long visibleMs) {
         long timeMs = visibleMs;
         for (int i = steps.size() - 1; i >= 0; i--) {
             Step step = steps.get(i);
@@ -64,7 +64,7 @@ record Rewinds(List<Step> steps) {
     }
 
     /** Returns whether the last rewind can still be undone, because the time has not caught up with where it was before. */
-    boolean isProvisional(long lastStoredMs) {
+    public boolean isProvisional(long lastStoredMs) {
         return !steps.isEmpty() && visible(lastStoredMs) < steps.getLast().fromMs;
     }
 
@@ -72,7 +72,7 @@ record Rewinds(List<Step> steps) {
      * Returns the rewinds that remain when the next command has this time. A provisional one is undone if the clock has leapt
      * over half of its distance: the clock was probably behind, and the records would otherwise age by the leap and expire early.
      */
-    Rewinds at(long lastStoredMs, long nowMs) {
+    public Rewinds at(long lastStoredMs, long nowMs) {
         Rewinds left = this;
         while (left.hasPassed(lastStoredMs, nowMs, 2)) {
             left = new Rewinds(left.steps.subList(0, left.steps.size() - 1));
@@ -81,7 +81,7 @@ record Rewinds(List<Step> steps) {
     }
 
     /** Returns whether a command should carry this time into the state, so that a mere pause is not taken for a leap. */
-    boolean needsTick(long lastStoredMs, long nowMs) {
+    public boolean needsTick(long lastStoredMs, long nowMs) {
         return hasPassed(lastStoredMs, nowMs, 8);
     }
 
@@ -95,7 +95,7 @@ record Rewinds(List<Step> steps) {
 
     // ---- values that leave the index
 
-    LogInfo visible(LogInfo log) {
+    public LogInfo visible(LogInfo log) {
         return steps.isEmpty()
                 ? log
                 : new LogInfo(
@@ -108,17 +108,17 @@ record Rewinds(List<Step> steps) {
                         visible(log.lastAppendMs()));
     }
 
-    LogDetails visible(LogDetails log) {
+    public LogDetails visible(LogDetails log) {
         return steps.isEmpty()
                 ? log
                 : new LogDetails(visible(log.info()), log.settings(), log.bytes(), log.writerEpoch(), log.cursors());
     }
 
-    List<BatchLocation> visible(List<BatchLocation> batches) {
+    public List<BatchLocation> visible(List<BatchLocation> batches) {
         return steps.isEmpty() ? batches : batches.stream().map(this::visible).toList();
     }
 
-    BatchLocation visible(BatchLocation batch) {
+    public BatchLocation visible(BatchLocation batch) {
         return steps.isEmpty()
                 ? batch
                 : new BatchLocation(
@@ -131,11 +131,11 @@ record Rewinds(List<Step> steps) {
                         batch.recordTimes());
     }
 
-    TransactionInfo visible(TransactionInfo known) {
+    public TransactionInfo visible(TransactionInfo known) {
         return steps.isEmpty() ? known : known.with(known.status(), visible(known.sinceMs()), known.logIds());
     }
 
-    Result visible(Result result) {
+    public Result visible(Result result) {
         if (steps.isEmpty()) {
             return result;
         }

@@ -10,7 +10,7 @@ public final class StateVersion {
     /** Settings of logs, leases, named producers and atomic appends. */
     public static final int SETTINGS = 2;
 
-    /** Batches may be in index files, and {@link Command.Retain} takes the place of {@link Command.Expire}. */
+    /** Batches may be in index files, and {@code Command.Retain} takes the place of {@code Command.Expire}. */
     public static final int INDEX_FILES = 3;
 
     /** Series of logs, which are Kafka's topics. */

@@ -35,12 +35,12 @@ public record TransactionInfo(
         logIds = List.copyOf(logIds);
     }
 
-    TransactionInfo with(Status next, long nextSinceMs, List<Long> nextLogIds) {
+    public TransactionInfo with(Status next, long nextSinceMs, List<Long> nextLogIds) {
         return new TransactionInfo(id, producer, previous, timeoutMs, next, nextSinceMs, nextLogIds);
     }
 
     /** Returns whether the open transaction has timed out, or an id without one has been idle for this long. */
-    boolean hasExpired(long nowMs, long idleMs) {
+    public boolean hasExpired(long nowMs, long idleMs) {
         return nowMs - sinceMs >= (status == Status.OPEN ? timeoutMs : idleMs);
     }
 }

@@ -7,7 +7,7 @@ package io.walnut.wal.logs;
 public final class UnsupportedCommandException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    UnsupportedCommandException(long lsn, String problem) {
+    public UnsupportedCommandException(long lsn, String problem) {
         super("cannot apply entry " + lsn + " (" + problem + "); the data is intact, but needs "
                 + StateVersion.releases(StateVersion.latest() + 1));
     }

@@ -4,11 +4,11 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 
 /** Variable-length integers in byte arrays, encoded as in Protocol Buffers: base 128, low group first. */
-final class Varint {
+public final class Varint {
     private Varint() {}
 
     /** Returns the encoded length of a value, 1 to 10 bytes. */
-    static int size(long value) {
+    public static int size(long value) {
         return Math.max(1, (70 - Long.numberOfLeadingZeros(value)) / 7);
     }
 
@@ -17,12 +17,12 @@ final class Varint {
         return (value << 1) ^ (value >> 63);
     }
 
-    static long unzigzag(long encoded) {
+    public static long unzigzag(long encoded) {
         return (encoded >>> 1) ^ -(encoded & 1);
     }
 
     /** Writes a value at {@code at} and returns the position after it. The array must have room. */
-    static int put(byte[] target, int at, long value) {
+    public static int put(byte[] target, int at, long value) {
         int next = at;
         long rest = value;
         while ((rest & ~0x7FL) != 0) {
@@ -34,26 +34,26 @@ final class Varint {
     }
 
     /** Reads the values of an array in order. The caller must know how many there are. */
-    static final class Reader {
+    public static final class Reader {
         private final byte[] bytes;
         private final int end;
         private int at;
 
-        Reader(byte[] bytes, int from, int end) {
+        public Reader(byte[] bytes, int from, int end) {
             this.bytes = bytes;
             this.at = from;
             this.end = end;
         }
 
-        int position() {
+        public int position() {
             return at;
         }
 
-        boolean hasNext() {
+        public boolean hasNext() {
             return at < end;
         }
 
-        long next() {
+        public long next() {
             long value = 0;
             for (int shift = 0; ; shift += 7) {
                 byte group = bytes[at++];
@@ -65,7 +65,7 @@ final class Varint {
         }
     }
 
-    static void putVarint(DataOutputStream out, long value) throws IOException {
+    public static void putVarint(DataOutputStream out, long value) throws IOException {
         long rest = value;
         while ((rest & ~0x7FL) != 0) {
             out.writeByte((int) (rest | 0x80));

@@ -1,11 +1,11 @@
 package io.walnut.wal.store;
 
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.Command.AppendItem;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.CRC32C;
@@ -16,7 +16,7 @@ final class AppendCommands {
     private AppendCommands() {}
 
     /** Creates the command for some batches. */
-    static LogStore.Stamped command(LogIndex index, List<LogAppend> batches) throws RefusedException {
+    static LogStore.Stamped command(LogStateMachine index, List<LogAppend> batches) throws RefusedException {
         LogAppend.checkTogether(batches);
         var items = new ArrayList<AppendItem>(batches.size());
         for (LogAppend batch : batches) {

@@ -7,11 +7,11 @@ import io.walnut.wal.WalStorageFullException;
 import io.walnut.wal.io.Storage;
 import io.walnut.wal.io.StorageFile;
 import io.walnut.wal.io.StorageFullException;
-import io.walnut.wal.logs.ImageCapture;
-import io.walnut.wal.logs.IndexMaintenance;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.NewerImageException;
+import io.walnut.wal.logs.image.ImageCapture;
+import io.walnut.wal.logs.machine.IndexMaintenance;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
@@ -63,7 +63,7 @@ final class ImageFiles {
     }
 
     /** The index after all commands below {@code nextLsn}. */
-    record Loaded(long nextLsn, LogIndex index) {}
+    record Loaded(long nextLsn, LogStateMachine index) {}
 
     /** Reads the newest good image. Damaged ones are logged, and are deleted only when another image is written. */
     Optional<Loaded> newest() throws WalException {
@@ -138,7 +138,7 @@ final class ImageFiles {
                 throw new MalformedException("version " + version + ", LSN " + stored + "; expected version " + VERSION
                         + ", LSN " + lsn + " and its checksum");
             }
-            Loaded loaded = new Loaded(lsn, LogIndex.load(in));
+            Loaded loaded = new Loaded(lsn, LogStateMachine.load(in));
             for (String indexFile : indexFiles(lsn)) {
                 if (IndexMaintenance.isLoadedWithImage(indexFile) && !IndexMaintenance.isLoadable(indexFile, storage)) {
                     throw new MalformedException(
@@ -182,7 +182,7 @@ final class ImageFiles {
         try (StorageFile file = storage.open(name(lsn), false);
                 InputStream in = new FileInput(file)) {
             in.skipNBytes(HEADER_BYTES);
-            return LogIndex.filesOf(in);
+            return LogStateMachine.filesOf(in);
         }
     }
 

@@ -1,6 +1,6 @@
 package io.walnut.wal.store;
 
-import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.record.BatchWriter;
 import java.nio.ByteBuffer;
 import java.util.List;

@@ -2,9 +2,9 @@ package io.walnut.wal.store;
 
 import io.walnut.wal.WalTrimmedException;
 import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.BatchReader;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.command.BatchReader;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -22,14 +22,14 @@ public final class LogReader {
     private static final int LOOK_AHEAD = 64;
 
     private final LogStore store;
-    private final LogIndex index;
+    private final LogStateMachine index;
     private final BatchReader batches;
     private final String log;
     private final long logId;
     private final Deque<BatchLocation> located = new ArrayDeque<>();
     private long nextOffset;
 
-    LogReader(LogStore store, LogIndex index, BatchReader.Source source, LogInfo log, long fromOffset) {
+    LogReader(LogStore store, LogStateMachine index, BatchReader.Source source, LogInfo log, long fromOffset) {
         this.store = store;
         this.index = index;
         this.batches = new BatchReader(source, log.id());

@@ -9,13 +9,13 @@ import io.walnut.wal.WalOptions;
 import io.walnut.wal.WalStats;
 import io.walnut.wal.internal.uring.BackendSelector;
 import io.walnut.wal.io.Storage;
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogDetails;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -47,7 +47,7 @@ public final class LogStore implements AutoCloseable {
 
     private final Wal wal;
     private final LogStoreOptions options;
-    private final LogIndex index;
+    private final LogStateMachine index;
     private final StoreApplier applier;
     private final boolean syncsEach;
     private final StoreRetention upkeep;
@@ -59,7 +59,7 @@ public final class LogStore implements AutoCloseable {
             Wal wal,
             ImageFiles images,
             LogStoreOptions options,
-            LogIndex index,
+            LogStateMachine index,
             StoreIndexMaintenance indexFiles,
             long nextLsn,
             long imageLsn) {

@@ -1,7 +1,7 @@
 package io.walnut.wal.store;
 
 import io.walnut.wal.WalOptions;
-import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Objects;

@@ -3,11 +3,11 @@ package io.walnut.wal.store;
 import io.walnut.wal.DurableListener;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalPoisonedException;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.ImageCapture;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.image.ImageCapture;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * results. The thread that learns that commands are durable applies them on behalf of all callers.
  */
 final class StoreApplier implements DurableListener {
-    private final LogIndex index;
+    private final LogStateMachine index;
     private final ReentrantLock applying = new ReentrantLock();
     private final Map<Long, Condition> readers = new HashMap<>(); // by the id of their log; guarded by applying
     private final Queue<Pending> pending = new ConcurrentLinkedQueue<>(); // in the order of their LSNs
@@ -40,10 +40,10 @@ final class StoreApplier implements DurableListener {
 
     private record Done(CompletableFuture<Result> future, Result result) {}
 
-    StoreApplier(LogIndex index, long nextLsn) {
+    StoreApplier(LogStateMachine index, long nextLsn) {
         this.index = index;
         this.appliedLsn = nextLsn;
-        index.addListener(new LogIndex.Listener() {
+        index.addListener(new LogStateMachine.Listener() {
             @Override
             public void changed(long logId) { // called within applyBelow, which holds the lock
                 Condition waiting = readers.get(logId);

@@ -3,7 +3,7 @@ package io.walnut.wal.store;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.io.FileChannelStorage;
 import io.walnut.wal.io.Storage;
-import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;

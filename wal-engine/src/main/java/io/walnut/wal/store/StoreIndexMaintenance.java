@@ -1,9 +1,9 @@
 package io.walnut.wal.store;
 
 import io.walnut.wal.io.Storage;
-import io.walnut.wal.logs.IndexMaintenance;
-import io.walnut.wal.logs.IndexPage;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.machine.IndexMaintenance;
+import io.walnut.wal.logs.machine.IndexPage;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
@@ -40,7 +40,7 @@ final class StoreIndexMaintenance implements Closeable {
     private volatile boolean failed; // then only the next round tries again
     private volatile @Nullable Executor executor;
 
-    StoreIndexMaintenance(LogIndex index, Storage storage, ImageFiles images, LogStoreOptions options)
+    StoreIndexMaintenance(LogStateMachine index, Storage storage, ImageFiles images, LogStoreOptions options)
             throws IOException {
         this.images = images;
         this.verifiedMs = options.clock().millis();

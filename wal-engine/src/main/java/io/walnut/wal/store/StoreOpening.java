@@ -5,9 +5,9 @@ import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.io.Storage;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.UnsupportedCommandException;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -33,7 +33,7 @@ final class StoreOpening {
             if (imageLsn < wal.startLsn() || imageLsn > wal.endLsn()) {
                 throw new IndexLostException(explainLoss(wal, images, image, storage.describe()));
             }
-            LogIndex index = image.map(ImageFiles.Loaded::index).orElseGet(LogIndex::new);
+            LogStateMachine index = image.map(ImageFiles.Loaded::index).orElseGet(LogStateMachine::new);
             StoreIndexMaintenance indexFiles = new StoreIndexMaintenance(index, storage, images, options);
             try {
                 replay(wal, index, indexFiles, imageLsn, storage.describe());
@@ -81,7 +81,8 @@ final class StoreOpening {
                 : truncated + "No image fits the rest of the WAL: restore the directory from a copy";
     }
 
-    private static void replay(Wal wal, LogIndex index, StoreIndexMaintenance indexFiles, long fromLsn, String where)
+    private static void replay(
+            Wal wal, LogStateMachine index, StoreIndexMaintenance indexFiles, long fromLsn, String where)
             throws IOException {
         long start = System.nanoTime();
         try (Cursor cursor = wal.cursor(fromLsn)) {

@@ -1,12 +1,12 @@
 package io.walnut.wal.store;
 
 import io.walnut.wal.Wal;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.IdleProducers;
-import io.walnut.wal.logs.IndexMaintenance;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.IdleProducers;
+import io.walnut.wal.logs.machine.IndexMaintenance;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -33,7 +33,7 @@ final class StoreRetention {
     private final LogStore store;
     private final Wal wal;
     private final ImageFiles images;
-    private final LogIndex index;
+    private final LogStateMachine index;
     private final StoreIndexMaintenance indexFiles;
     private final StoreApplier applier;
     private final LogStoreOptions options;
@@ -46,7 +46,7 @@ final class StoreRetention {
             LogStore store,
             Wal wal,
             ImageFiles images,
-            LogIndex index,
+            LogStateMachine index,
             StoreIndexMaintenance indexFiles,
             StoreApplier applier,
             LogStoreOptions options,

@@ -2,7 +2,7 @@
  * Many named logs in one directory, without a cluster.
  *
  * <pre>
- *  append, create, trim ... --Command--&gt; Wal --durable--&gt; LogIndex.apply --&gt; result
+ *  append, create, trim ... --Command--&gt; Wal --durable--&gt; LogStateMachine.apply --&gt; result
  *                                                            |
  *  read, tail  &lt;-- Wal.read(LSN) &lt;-- BatchLocation &lt;---------+--- image, saved now and then: the next open starts there
  * </pre>

@@ -7,8 +7,8 @@ import io.walnut.wal.Batch;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
-import io.walnut.wal.logs.IndexMaintenance;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.machine.IndexMaintenance;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -168,7 +168,7 @@ class LogStoreImagesTest {
     private List<Path> namedBy(Path image) throws Exception {
         try (InputStream in = Files.newInputStream(image)) {
             in.skipNBytes(HEADER_BYTES);
-            return LogIndex.filesOf(in).stream().map(directory::resolve).toList();
+            return LogStateMachine.filesOf(in).stream().map(directory::resolve).toList();
         }
     }
 

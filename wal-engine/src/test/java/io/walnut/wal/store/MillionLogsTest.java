@@ -3,7 +3,7 @@ package io.walnut.wal.store;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.wal.io.FileChannelStorage;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -67,7 +67,7 @@ class MillionLogsTest {
     /** The index alone, as an open loads it. */
     private void measureIndex(long names) throws IOException {
         long empty = usedBytes();
-        LogIndex index = new ImageFiles(FileChannelStorage.at(directory))
+        LogStateMachine index = new ImageFiles(FileChannelStorage.at(directory))
                 .newest()
                 .orElseThrow()
                 .index();

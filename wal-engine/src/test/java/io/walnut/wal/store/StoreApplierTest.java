@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.wal.WalPoisonedException;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -30,7 +30,7 @@ class StoreApplierTest {
 
     @Test
     void aCommandThatIsPendingOnlyAfterTheFailureWasToldFailsToo() {
-        StoreApplier applier = new StoreApplier(new LogIndex(), 0);
+        StoreApplier applier = new StoreApplier(new LogStateMachine(), 0);
         Exception cause = new IllegalStateException("poisoned");
         applier.fail(cause);
         assertThat(applier.add(0, create(0))).isCompletedExceptionally();
@@ -43,7 +43,7 @@ class StoreApplierTest {
             commands.add(create(i));
         }
         for (int round = 0; round < ROUNDS; round++) {
-            LogIndex index = new LogIndex();
+            LogStateMachine index = new LogStateMachine();
             StoreApplier applier = new StoreApplier(index, 0);
             List<CompletableFuture<Result>> results = new ArrayList<>();
             for (ByteBuffer command : commands) {
@@ -67,7 +67,7 @@ class StoreApplierTest {
     @Test
     void nothingIsAppliedAfterWhatFailed() throws Exception {
         for (int round = 0; round < 50 * ROUNDS; round++) {
-            LogIndex index = new LogIndex();
+            LogStateMachine index = new LogStateMachine();
             StoreApplier applier = new StoreApplier(index, 0);
             CompletableFuture<Result> first = applier.add(0, create(0));
             applier.fail(new IllegalStateException("poisoned"));
@@ -85,7 +85,7 @@ class StoreApplierTest {
 
     @Test
     void aCommandWhoseApplicationFailsIsNotSkipped() {
-        LogIndex index = new LogIndex();
+        LogStateMachine index = new LogStateMachine();
         StoreApplier applier = new StoreApplier(index, 0);
         CompletableFuture<Result> broken = applier.add(0, planted());
         CompletableFuture<Result> next = applier.add(1, create(1));
@@ -104,7 +104,7 @@ class StoreApplierTest {
 
     @Test
     void anAppendIsOnItsWayUntilItIsApplied() {
-        StoreApplier applier = new StoreApplier(new LogIndex(), 0);
+        StoreApplier applier = new StoreApplier(new LogStateMachine(), 0);
         CompletableFuture<Result> _ = applier.add(0, create(0));
         var item = new Command.AppendItem(7, 0, 0, 0, 1, 0, ByteBuffer.allocate(3));
         CompletableFuture<Result> _ = applier.add(1, new Command.Append(1, List.of(item)).encode());
@@ -118,7 +118,7 @@ class StoreApplierTest {
 
     @Test
     void aWaitingReaderIsWokenByEachChangeOfItsLogAndByNoOther() throws Exception {
-        LogIndex index = new LogIndex();
+        LogStateMachine index = new LogStateMachine();
         StoreApplier applier = new StoreApplier(index, 0);
         apply(applier, create(0));
         apply(applier, create(1));

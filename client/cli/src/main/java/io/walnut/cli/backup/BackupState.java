@@ -11,11 +11,11 @@ import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.LogSeries;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
@@ -140,7 +140,7 @@ final class BackupState implements AutoCloseable {
         return backups.lastEntry().getValue();
     }
 
-    LogIndex logs() {
+    LogStateMachine logs() {
         return state.index();
     }
 

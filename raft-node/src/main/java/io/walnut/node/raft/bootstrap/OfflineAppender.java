@@ -6,7 +6,7 @@ import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
-import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

@@ -12,10 +12,10 @@ import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalRecord;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -67,7 +67,7 @@ public final class RestoredMember implements AutoCloseable {
     }
 
     /** Returns the named logs as of {@link #index}. */
-    LogIndex logs() {
+    LogStateMachine logs() {
         return state.index();
     }
 

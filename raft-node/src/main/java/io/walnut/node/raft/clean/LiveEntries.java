@@ -4,8 +4,8 @@ import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles.Part;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.util.BitSet;
 import java.util.List;
 
@@ -78,7 +78,7 @@ public final class LiveEntries {
         return at;
     }
 
-    private void load(LogIndex index, long from, long to) {
+    private void load(LogStateMachine index, long from, long to) {
         windowTo = windowFrom; // the window stays empty if the index cannot be read
         window.clear();
         index.eachBatch(from, to, (_, batch) -> window.set((int) (batch.lsn() - from)));

@@ -7,7 +7,7 @@ import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -23,7 +23,7 @@ import java.util.stream.Collectors;
  * has reported enough removed batches in it to make it worth cleaning. The figures only choose segments; they never decide which
  * entries may go. For one thread, except for the methods of the listener.
  */
-final class SegmentUsage implements LogIndex.Listener {
+final class SegmentUsage implements LogStateMachine.Listener {
     private static final int MOST_LIVE_PERCENT = 40;
 
     /** Header, padding and trailer of a new file. */

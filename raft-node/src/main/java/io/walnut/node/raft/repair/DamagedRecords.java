@@ -3,9 +3,9 @@ package io.walnut.node.raft.repair;
 import io.walnut.node.raft.repair.StorageMaintenance.Place;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -28,7 +28,7 @@ final class DamagedRecords {
     }
 
     /** Returns up to {@code limit} places, sorted by log and offset. */
-    static List<Place> find(LogIndex index, OffsetRanges damaged, OffsetRanges lost, int limit) {
+    static List<Place> find(LogStateMachine index, OffsetRanges damaged, OffsetRanges lost, int limit) {
         DamagedRecords result = new DamagedRecords(limit);
         for (long from = damaged.next(0); from < Long.MAX_VALUE; ) {
             OffsetRanges near = damaged.within(from, Math.max(from + NEAR, damaged.skip(from)));

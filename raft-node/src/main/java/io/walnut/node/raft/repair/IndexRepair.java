@@ -2,9 +2,9 @@ package io.walnut.node.raft.repair;
 
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.state.LogsState;
-import io.walnut.wal.logs.IndexMaintenance;
-import io.walnut.wal.logs.IndexPage;
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.machine.IndexMaintenance;
+import io.walnut.wal.logs.machine.IndexPage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

@@ -10,7 +10,7 @@ import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalRecord;
-import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

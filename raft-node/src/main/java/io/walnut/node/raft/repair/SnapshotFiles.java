@@ -3,7 +3,7 @@ package io.walnut.node.raft.repair;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;

@@ -10,7 +10,7 @@ import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.io.FileChannelStorage;
 import io.walnut.wal.io.Storage;
-import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.machine.IndexMaintenance;
 import io.walnut.wal.tool.SegmentFile;
 import java.io.File;
 import java.io.IOException;

@@ -1,13 +1,13 @@
 package io.walnut.node.raft.state;
 
 import io.walnut.wal.io.FileChannelStorage;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.ImageCapture;
-import io.walnut.wal.logs.IndexMaintenance;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.MalformedException;
-import io.walnut.wal.logs.PackCommands;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.PackCommands;
+import io.walnut.wal.logs.image.ImageCapture;
+import io.walnut.wal.logs.machine.IndexMaintenance;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -31,10 +31,11 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
 
     private static final Duration LOAD_TIMEOUT = Duration.ofMinutes(10);
 
-    private final List<LogIndex.Listener> listeners = new CopyOnWriteArrayList<>();
+    private final List<LogStateMachine.Listener> listeners = new CopyOnWriteArrayList<>();
 
     /** Incomplete while an image is being loaded. */
-    private volatile CompletableFuture<LogIndex> index = CompletableFuture.completedFuture(observed(new LogIndex()));
+    private volatile CompletableFuture<LogStateMachine> index =
+            CompletableFuture.completedFuture(observed(new LogStateMachine()));
 
     private final @Nullable Path directory;
     private final long heapBatches;
@@ -72,7 +73,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
 
     @Override
     public int version() {
-        CompletableFuture<LogIndex> current = index;
+        CompletableFuture<LogStateMachine> current = index;
         return current.state() == Future.State.SUCCESS ? current.resultNow().version() : snapshotVersion;
     }
 
@@ -90,9 +91,9 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     public boolean maintain(long freeBytes) throws IOException {
         IndexMaintenance current;
         synchronized (this) {
-            CompletableFuture<LogIndex> loaded = index;
+            CompletableFuture<LogStateMachine> loaded = index;
             if (maintenance == null && !closed && directory != null && loaded.state() == Future.State.SUCCESS) {
-                LogIndex logs = loaded.resultNow();
+                LogStateMachine logs = loaded.resultNow();
                 if (logs.version() >= StateVersion.INDEX_FILES) {
                     attach(logs, null);
                 }
@@ -102,7 +103,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
         return current != null && current.step(freeBytes);
     }
 
-    private synchronized void attach(LogIndex logs, @Nullable Path snapshot) throws IOException {
+    private synchronized void attach(LogStateMachine logs, @Nullable Path snapshot) throws IOException {
         if (directory == null || closed) {
             throw new IOException("the named logs have index files, but no open directory for them");
         }
@@ -131,8 +132,8 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
      *
      * @throws IllegalStateException if loading has failed, which also stops the member
      */
-    public LogIndex index() {
-        CompletableFuture<LogIndex> current = index;
+    public LogStateMachine index() {
+        CompletableFuture<LogStateMachine> current = index;
         try {
             return current.isDone()
                     ? current.join()
@@ -145,16 +146,16 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     }
 
     /** Adds a listener to the current index and all later ones. */
-    public void addListener(LogIndex.Listener listener) {
+    public void addListener(LogStateMachine.Listener listener) {
         listeners.add(listener);
     }
 
-    public void removeListener(LogIndex.Listener listener) {
+    public void removeListener(LogStateMachine.Listener listener) {
         listeners.remove(listener);
     }
 
-    private LogIndex observed(LogIndex logs) {
-        logs.addListener(new LogIndex.Listener() {
+    private LogStateMachine observed(LogStateMachine logs) {
+        logs.addListener(new LogStateMachine.Listener() {
             @Override
             public void changed(long logId) {
                 listeners.forEach(listener -> listener.changed(logId));
@@ -187,7 +188,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     /** Does not block. Until an image is loaded, every entry counts as needed. */
     @Override
     public long neededLsn() {
-        CompletableFuture<LogIndex> current = index;
+        CompletableFuture<LogStateMachine> current = index;
         return current.state() == Future.State.SUCCESS ? current.resultNow().neededLsn() : 0;
     }
 
@@ -243,17 +244,17 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
 
     /** Releases the old index first, because the heap may not have room for two. */
     private void replace(InputStream image, @Nullable Path snapshot) throws IOException {
-        var loading = new CompletableFuture<LogIndex>();
+        var loading = new CompletableFuture<LogStateMachine>();
         index = loading;
         try {
             detach();
-            LogIndex loaded = observed(LogIndex.load(image));
+            LogStateMachine loaded = observed(LogStateMachine.load(image));
             if (loaded.fileCount() > 0) {
                 attach(loaded, snapshot);
             }
             snapshotVersion = loaded.version();
             loading.complete(loaded);
-            listeners.forEach(LogIndex.Listener::replaced);
+            listeners.forEach(LogStateMachine.Listener::replaced);
         } catch (MalformedException e) {
             loading.completeExceptionally(e);
             throw new IOException("cannot load the named logs from the snapshot: " + e.getMessage(), e);

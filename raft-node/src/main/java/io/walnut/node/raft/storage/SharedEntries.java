@@ -2,9 +2,9 @@ package io.walnut.node.raft.storage;
 
 import io.walnut.wal.Wal;
 import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.AppendItem;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;

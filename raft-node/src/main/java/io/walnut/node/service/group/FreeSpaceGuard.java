@@ -2,7 +2,7 @@ package io.walnut.node.service.group;
 
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
-import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.command.Command;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;

@@ -12,10 +12,7 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.WalCorruptException;
-import io.walnut.wal.logs.Backlogs;
-import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
@@ -25,6 +22,9 @@ import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.Backlogs;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.MalformedRecordException;
@@ -253,7 +253,10 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
 
     @Override
     public Compaction compaction(long logId) {
-        return pages.index().span(logId, 0, 0).map(LogIndex.Span::compaction).orElse(Compaction.NONE);
+        return pages.index()
+                .span(logId, 0, 0)
+                .map(LogStateMachine.Span::compaction)
+                .orElse(Compaction.NONE);
     }
 
     @Override
@@ -315,12 +318,12 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     }
 
     @Override
-    public void addListener(LogIndex.Listener listener) {
+    public void addListener(LogStateMachine.Listener listener) {
         view.addListener(listener);
     }
 
     @Override
-    public void removeListener(LogIndex.Listener listener) {
+    public void removeListener(LogStateMachine.Listener listener) {
         view.removeListener(listener);
     }
 

@@ -6,13 +6,13 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.service.ServiceOperation;
 import io.walnut.node.task.Environment;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.Command.AppendItem;
-import io.walnut.wal.logs.HeapLimit;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.HeapUsage.Kind;
-import io.walnut.wal.logs.LogIndex;
-import io.walnut.wal.logs.TransactionalIdShares;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.machine.HeapLimit;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.machine.TransactionalIdShares;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Locale;
@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class HeapGuard {
     private final Environment environment;
-    private final Supplier<LogIndex> index;
+    private final Supplier<LogStateMachine> index;
     private final MemberLimit own;
     private final Counter refusals;
     private final Map<String, Long> heard = new HashMap<>(); // guarded by this
@@ -43,7 +43,12 @@ public final class HeapGuard {
 
     private record MemberLimit(String nodeId, HeapLimit limit) {}
 
-    HeapGuard(Supplier<LogIndex> index, NodeConfig config, long heapBytes, Counter refusals, Environment environment) {
+    HeapGuard(
+            Supplier<LogStateMachine> index,
+            NodeConfig config,
+            long heapBytes,
+            Counter refusals,
+            Environment environment) {
         this.environment = environment;
 
         this.refusals = refusals;

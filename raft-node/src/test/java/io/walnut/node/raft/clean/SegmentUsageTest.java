@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.raft.UnsyncedWal;
 import io.walnut.wal.LsnRange;
-import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

@@ -15,7 +15,7 @@ import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalOptions;
-import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.tool.SegmentFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.node.raft.UnsyncedWal;
 import io.walnut.node.raft.storage.Damage;
 import io.walnut.wal.LsnRange;
-import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;

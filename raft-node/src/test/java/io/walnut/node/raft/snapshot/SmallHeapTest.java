@@ -6,7 +6,7 @@ import io.walnut.node.raft.state.LogsState;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
-import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.store.LogStore;
 import io.walnut.wal.store.LogStoreOptions;
 import java.io.DataOutputStream;

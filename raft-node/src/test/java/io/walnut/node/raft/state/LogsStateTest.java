@@ -4,8 +4,8 @@ import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -39,7 +39,7 @@ class LogsStateTest {
         });
 
         assertThat(read.get(1, TimeUnit.MINUTES)).isEqualTo(1);
-        assertThat(state.neededLsn()).isEqualTo(LogIndex.NEEDS_NONE);
+        assertThat(state.neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
     }
 
     @Test

@@ -3,8 +3,8 @@ package io.walnut.cli.wal.bench;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
@@ -84,7 +84,7 @@ record HeapRow(String id, String workload, What what) implements Row {
 
     private static double idleNamedLog() {
         long before = usedBytes();
-        LogIndex index = new LogIndex();
+        LogStateMachine index = new LogStateMachine();
         try {
             for (int i = 0; i < IDLE_LOGS; i++) {
                 index.apply(i, new Command.Create(1000, "log-%07d".formatted(i)).encode());

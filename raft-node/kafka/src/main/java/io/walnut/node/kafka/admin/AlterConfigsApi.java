@@ -7,7 +7,7 @@ import io.walnut.node.service.CallContext;
 import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
-import io.walnut.wal.logs.LogSeries;
+import io.walnut.wal.logs.command.LogSeries;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.walnut.node.kafka.topic;
 
-import io.walnut.wal.logs.LogSeries;
+import io.walnut.wal.logs.command.LogSeries;
 import java.util.Map;
 import java.util.TreeMap;
 import org.apache.kafka.common.errors.InvalidConfigurationException;

@@ -1,6 +1,6 @@
 package io.walnut.node.kafka.topic;
 
-import io.walnut.wal.logs.LogSeries;
+import io.walnut.wal.logs.command.LogSeries;
 import org.apache.kafka.common.Uuid;
 
 /**

@@ -6,7 +6,7 @@ import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.NodeService;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
-import io.walnut.wal.logs.LogSeries;
+import io.walnut.wal.logs.command.LogSeries;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 import java.util.UUID;

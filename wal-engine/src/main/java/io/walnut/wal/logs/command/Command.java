@@ -1,0 +1,498 @@
+package io.walnut.wal.logs.command;
+
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.RecordTimes;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.gaps.Compaction;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** A change of the named logs, stored in a WAL record. {@link CommandCodec} describes the encoding. */
+public sealed interface Command {
+    /**
+     * Used in place of a log id: applies to whichever log has the name. With an id, the command does not affect a later log
+     * of the same name.
+     */
+    long ANY_LOG = 0;
+
+    /** Used in place of an expected offset: appends wherever the log ends. */
+    long ANY_OFFSET = -1;
+
+    /**
+     * Like {@link #ANY_OFFSET}. From {@link StateVersion#ANY_SEQUENCE} on, it also lets a producer that the log does not know begin at any
+     * sequence. The creator of the command must make sure that no earlier batch of that producer is still to be appended.
+     */
+    long ANY_SEQUENCE = Long.MIN_VALUE;
+
+    /** The writer epoch of an append without one, and of a log whose writers never used one. */
+    long NO_EPOCH = 0;
+
+    /** Used in place of the offset of a cursor: removes the cursor. */
+    long NO_CURSOR = -1;
+
+    /** Creates a log. The timestamp is from the clock of the leader, in milliseconds since the epoch. */
+    record Create(long timestampMs, String name, LogSettings settings) implements Command {
+        /** Creates a log that keeps its records until they are trimmed. */
+        public Create(long timestampMs, String name) {
+            this(timestampMs, name, LogSettings.KEEP_ALL);
+        }
+    }
+
+    /** Seals a log: it accepts no more appends. Sealing it again is not an error. */
+    record Seal(String name, long logId) implements Command {}
+
+    /** Removes the records below {@code beforeOffset}. It is not an error if they were already removed. */
+    record Trim(String name, long logId, long beforeOffset) implements Command {}
+
+    /** Deletes a log with all its records. */
+    record Delete(String name, long logId) implements Command {}
+
+    /** Replaces the settings of a log. */
+    record Alter(String name, long logId, LogSettings settings) implements Command {}
+
+    /**
+     * Fences a log: from now on it refuses appends that have a lower writer epoch or none. Fencing again with the same epoch
+     * is not an error, but with a lower one it is.
+     *
+     * @param epoch at least 1
+     */
+    record Fence(String name, long logId, long epoch) implements Command {}
+
+    /** Sets a cursor of a log, or removes it if the offset is {@link #NO_CURSOR}. Cursors do not prevent trimming. */
+    record CommitCursor(String name, long logId, String cursor, long offset) implements Command {}
+
+    /**
+     * Appends batches to one or more logs.
+     *
+     * @param allOrNone if true, one refused batch causes all of them to be refused, and a log may occur only once. Either all
+     *     items must have a producer or none, because a retry would append the items without one again. The creator of the
+     *     command ensures this; {@code LogStateMachine} accepts mixtures, as it always has. If false, each batch succeeds or fails
+     *     on its own
+     */
+    record Append(long timestampMs, List<AppendItem> items, boolean allOrNone) implements Command {
+        public Append {
+            items = List.copyOf(items);
+        }
+
+        /** Appends batches that succeed or fail independently. */
+        public Append(long timestampMs, List<AppendItem> items) {
+            this(timestampMs, items, false);
+        }
+
+        /** Returns the bytes of {@link #encode} in parts. Each batch of more than 8 KiB is a part of its own, and is not copied. */
+        public List<ByteBuffer> encodeInParts() {
+            return CommandCodec.append(this, 8 << 10);
+        }
+    }
+
+    /**
+     * A batch to append to one log.
+     *
+     * @param producerId 0 if duplicates are not detected
+     * @param producerEpoch unsigned
+     * @param sequence number of records that this producer has already appended to this log in this epoch
+     * @param count number of records in the batch, at least 1
+     * @param crc32c checksum of {@code bytes}, computed by the client that encoded them
+     * @param bytes the opaque batch; a view, not a copy
+     * @param expectedOffset offset that the first record must get, or {@link #ANY_OFFSET}
+     * @param writerEpoch epoch of the writer, or {@link #NO_EPOCH}. A higher epoch than that of the log fences all earlier
+     *     writers
+     * @param transactional whether the batch belongs to the open transaction of its producer
+     */
+    record AppendItem(
+            long logId,
+            long producerId,
+            int producerEpoch,
+            long sequence,
+            int count,
+            int crc32c,
+            ByteBuffer bytes,
+            long expectedOffset,
+            long writerEpoch,
+            boolean transactional,
+            RecordTimes recordTimes,
+            KeyChecks keys) {
+        /** Creates an item that is not transactional, and whose record times are unknown. */
+        public AppendItem(
+                long logId,
+                long producerId,
+                int producerEpoch,
+                long sequence,
+                int count,
+                int crc32c,
+                ByteBuffer bytes,
+                long expectedOffset,
+                long writerEpoch) {
+            this(
+                    logId,
+                    producerId,
+                    producerEpoch,
+                    sequence,
+                    count,
+                    crc32c,
+                    bytes,
+                    expectedOffset,
+                    writerEpoch,
+                    false,
+                    RecordTimes.UNKNOWN,
+                    KeyChecks.NONE);
+        }
+
+        /** Creates an item without conditions. */
+        public AppendItem(
+                long logId,
+                long producerId,
+                int producerEpoch,
+                long sequence,
+                int count,
+                int crc32c,
+                ByteBuffer bytes) {
+            this(logId, producerId, producerEpoch, sequence, count, crc32c, bytes, ANY_OFFSET, NO_EPOCH);
+        }
+
+        /**
+         * Returns the value of {@code expectedOffset} that accepts any offset, but refuses an unknown producer if the log has
+         * forgotten one that appended at {@code offset} or later, and may be this one. Needs version 2 of the state.
+         */
+        public static long producerBeganAt(long offset) {
+            return ANY_OFFSET - 1 - Math.min(offset, Long.MAX_VALUE - 1);
+        }
+
+        /** Returns the offset that was passed to {@link #producerBeganAt}, or {@link Long#MAX_VALUE}. */
+        public long beganAt() {
+            return expectedOffset < ANY_OFFSET ? ANY_OFFSET - 1 - expectedOffset : Long.MAX_VALUE;
+        }
+
+        /** Returns this item as a part of the open transaction of its producer. */
+        public AppendItem inTransaction() {
+            return with(bytes, true, recordTimes, keys);
+        }
+
+        public AppendItem withRecordTimes(RecordTimes times) {
+            return with(bytes, transactional, times, keys);
+        }
+
+        public AppendItem withKeys(KeyChecks checks) {
+            return with(bytes, transactional, recordTimes, checks);
+        }
+
+        AppendItem with(ByteBuffer batch, boolean inTransaction, RecordTimes times, KeyChecks checks) {
+            return new AppendItem(
+                    logId,
+                    producerId,
+                    producerEpoch,
+                    sequence,
+                    count,
+                    crc32c,
+                    batch,
+                    expectedOffset,
+                    writerEpoch,
+                    inTransaction,
+                    times,
+                    checks);
+        }
+
+        /** Returns whether one of the items needs the encoding with flags, and therefore version 3 of the state. */
+        static boolean needFlags(List<AppendItem> items) {
+            for (AppendItem item : items) {
+                if (item.transactional || item.recordTimes.flags() != 0 || !item.keys.isEmpty()) {
+                    return true;
+                }
+            }
+            return false;
+        }
+
+        boolean hasConditions() {
+            return expectedOffset != ANY_OFFSET || writerEpoch != NO_EPOCH;
+        }
+    }
+
+    /**
+     * Switches to a later {@linkplain StateVersion version of the state}. A replica that does not support the version cannot continue,
+     * so the creator first makes sure that every replica does.
+     */
+    record Upgrade(long version) implements Command {
+        private static final int BYTES = 2 + Long.BYTES;
+
+        /** Returns the version to which an encoded command switches, or 0 for any other command. Takes constant time. */
+        public static long versionIn(ByteBuffer command) {
+            try {
+                return command.remaining() == BYTES && Command.decode(command) instanceof Upgrade(long version)
+                        ? version
+                        : 0;
+            } catch (MalformedException e) {
+                return 0; // applying the command reports this
+            }
+        }
+    }
+
+    /**
+     * Moves a cursor as a part of a {@link Transaction}.
+     *
+     * @param expectedOffset where the cursor must be, or {@link #ANY_OFFSET}. One that does not exist is at 0
+     * @param offset where it will be, or {@link #NO_CURSOR} to remove it
+     * @param leaseEpoch epoch of the mover's lease, or {@link #NO_EPOCH} if it has none
+     */
+    record CursorMove(long logId, String cursor, long expectedOffset, long offset, long leaseEpoch) {}
+
+    /**
+     * Appends batches and moves cursors, either all of them or none. A log may occur only once among the batches, and a cursor
+     * only once. If all batches were appended before, the cursors were moved, too, and are not looked at.
+     */
+    record Transaction(long timestampMs, List<AppendItem> items, List<CursorMove> moves) implements Command {
+        public Transaction {
+            items = List.copyOf(items);
+            moves = List.copyOf(moves);
+        }
+    }
+
+    /**
+     * Leases a cursor, so that only the owner can move it.
+     *
+     * @param owner anything that the owner recognises itself by
+     * @param durationMs for how long; 0 ends the lease
+     * @param epoch {@link #NO_EPOCH} to take the lease, and its epoch to extend or end it
+     */
+    record Lease(long timestampMs, long logId, String cursor, String owner, long durationMs, long epoch)
+            implements Command {}
+
+    /**
+     * Begins the next epoch of a producer, so that nothing of an earlier one can arrive any more. The log never forgets a producer
+     * that was opened, until it is removed.
+     *
+     * @param epoch the epoch to begin, or 0 for the next one
+     * @param remove whether the log may forget it from now on, like any other producer
+     */
+    record OpenProducer(long logId, long producerId, int epoch, boolean remove) implements Command {}
+
+    /**
+     * Ends an epoch of a producer. The result is {@code Result.Opened} with this epoch and the number of its records.
+     *
+     * @param beganAt an end offset that the log had before the first batch of the epoch was sent
+     */
+    record ResolveProducer(long logId, long producerId, int epoch, long beganAt) implements Command {}
+
+    /**
+     * Changes some settings of a log, and keeps the others.
+     *
+     * @param create whether to create the log with them; {@code logId} is then the id of the request
+     */
+    record Configure(long timestampMs, String name, long logId, boolean create, Map<Setting, Long> changes)
+            implements Command {
+        public Configure {
+            changes = Map.copyOf(changes);
+        }
+    }
+
+    /**
+     * Trims and seals logs as their settings require at a time. What is due is decided when the command is applied, so appends and
+     * changes of settings that came first are respected. From version 3 of the state on, the limits on age and bytes need {@link
+     * Retain}, because applying a command must not read index files.
+     */
+    record Expire(long timestampMs, List<Long> logIds) implements Command {
+        public Expire {
+            logIds = List.copyOf(logIds);
+        }
+    }
+
+    /** Does what {@link Expire} does, with the offsets that the creator of the command has looked up for age and bytes. */
+    record Retain(long timestampMs, List<Due> logs) implements Command {
+        /** Length of a log in the command. */
+        public static final int DUE_BYTES = 4 * Long.BYTES;
+
+        /**
+         * What is due in one log. The offset is ignored unless the settings of the log still lead to the same limits.
+         *
+         * @param cutoffMs the stored time below which batches are too old, or 0 if their age has no limit
+         */
+        public record Due(long logId, long beforeOffset, long cutoffMs, long maxBytes) {}
+
+        public Retain {
+            logs = List.copyOf(logs);
+        }
+    }
+
+    /**
+     * Removes records from a log that is compacted by key. The creator of the command has read and chosen them.
+     *
+     * @param keepDeletesMs the setting by which it has chosen; the command is rejected if that has changed since
+     */
+    record Compact(long logId, long keepDeletesMs, Compaction compaction) implements Command {}
+
+    /**
+     * Sets the time of the logs back after a clock was ahead. Records with a later time count as appended at this one. Has no
+     * effect unless the time of the logs is later.
+     */
+    record Rewind(long timestampMs) implements Command {}
+
+    /**
+     * Forgets the producers of these logs that have not been used for {@code idleMs}, except those that were opened by name. Which
+     * they are is decided when the command is applied, so appends that came first are respected.
+     */
+    record ForgetProducers(long timestampMs, long idleMs, List<Long> logIds) implements Command {
+        public ForgetProducers {
+            logIds = List.copyOf(logIds);
+        }
+    }
+
+    /**
+     * Creates the logs {@code name/0} to {@code name/(count - 1)}. Rejected if one of them, {@code name/count} or {@code name} exists.
+     * The result of each command for a series describes its first log.
+     *
+     * @param attributes the attributes of the first log
+     */
+    record CreateSeries(long timestampMs, String name, int count, Map<Setting, Long> settings, String attributes)
+            implements Command {
+        public CreateSeries {
+            settings = Map.copyOf(settings);
+        }
+    }
+
+    /** Adds logs to a series. They get the settings of its first log. */
+    record GrowSeries(long timestampMs, LogSeries series, int newCount) implements Command {}
+
+    /**
+     * Changes some settings of all logs of a series.
+     *
+     * @param attributes the new attributes of the first log, or null to keep them
+     */
+    record ConfigureSeries(
+            LogSeries series,
+            Map<Setting, Long> changes,
+            @Nullable String attributes) implements Command {
+        public ConfigureSeries {
+            changes = Map.copyOf(changes);
+        }
+    }
+
+    /** Deletes all logs of a series. */
+    record DeleteSeries(LogSeries series) implements Command {}
+
+    /**
+     * Begins the next epoch of a transactional id, and aborts its open transaction. The result is {@code Result.Initialized}. Unlike a
+     * {@link Transaction}, the transactions of such an id span several commands.
+     *
+     * @param timeoutMs how long each transaction may stay open; at least 1
+     * @param newProducerId a random positive number, for an id that is new or has used up its epochs
+     * @param expected the producer that must be the current one, or null to fence whichever it is
+     */
+    record InitTransactions(
+            long timestampMs,
+            String id,
+            int timeoutMs,
+            long newProducerId,
+            @Nullable ProducerEpoch expected) implements Command {}
+
+    /** Lets a transaction append to these logs, and opens it if necessary. */
+    record JoinTransaction(long timestampMs, String id, ProducerEpoch producer, List<Long> logIds) implements Command {
+        public JoinTransaction {
+            logIds = List.copyOf(logIds);
+        }
+    }
+
+    /** Commits or aborts a transaction in all its logs. Repeating the last outcome is not an error. */
+    record EndTransaction(long timestampMs, String id, ProducerEpoch producer, boolean commit) implements Command {}
+
+    /**
+     * Aborts the transactions of these producers that have timed out, and forgets their ids that have been idle for {@code idleMs}. Which
+     * they are is decided when the command is applied.
+     */
+    record ExpireTransactions(long timestampMs, long idleMs, List<Long> producerIds) implements Command {
+        public ExpireTransactions {
+            producerIds = List.copyOf(producerIds);
+        }
+    }
+
+    /**
+     * Adds a pack that is in the object store and has been verified, and releases the local batches and the older extents that it covers.
+     * An extent that no longer fits its log is skipped. Rejected if the id of the pack is barred; bars all ids up to that one.
+     */
+    record Archive(Pack pack, List<Extent> extents) implements Command {
+        public Archive {
+            extents = List.copyOf(extents);
+            for (Extent extent : extents) {
+                if (!extent.pack().equals(pack.id()) || extent.position() + extent.length() > pack.bytes()) {
+                    throw new IllegalArgumentException(extent + " is not in " + pack);
+                }
+            }
+        }
+    }
+
+    /**
+     * Bars all pack ids up to {@code barred}, notes the time in the packs that have become partly dead or unused, and forgets those that have been
+     * unused for {@code delayMs}. Only then may they be deleted.
+     */
+    record SweepPacks(long timestampMs, long delayMs, PackId barred) implements Command {}
+
+    /** Forgets the {@code DeletedLogs} without waiting for a sweep. */
+    record ForgetDeletedLogs() implements Command {}
+
+    /** Says that all needed packs have been {@linkplain Pack#ownedBy copied} for the cluster with this history id. A restore writes this command. */
+    record AdoptPacks(String history) implements Command {
+        public AdoptPacks {
+            history = Pack.checkHistory(history);
+        }
+    }
+
+    /**
+     * Moves the end of a log forward, which leaves a gap, and replaces its writer epoch, even with a lower one. Rejected unless the log ends at
+     * {@code fromOffset} and has {@code expectedEpoch}. An import uses this to reproduce the offsets of another log.
+     */
+    record SkipOffsets(long logId, long fromOffset, long toOffset, long expectedEpoch, long newEpoch)
+            implements Command {
+        /** Leaves so many offsets that appends can never overflow them. */
+        public static final long MAX_OFFSET = 1L << 60;
+    }
+
+    /** The only version of the encoding so far. */
+    int VERSION = 1;
+
+    /** Length of an item without conditions, not counting its batch. */
+    int ITEM_OVERHEAD_BYTES = 8 + 8 + 4 + 8 + 4 + 4 + 4;
+
+    /** What each item of a command takes in addition if one of them has conditions. */
+    int CONDITION_BYTES = 8 + 8;
+
+    /** The most that an item takes in addition for its flags and record times. */
+    int FLAGS_BYTES = 1 + 8;
+
+    /** Returns the version that the state must have for this command. */
+    default int stateVersion() {
+        return switch (this) {
+            case Configure configure
+            when configure.changes().keySet().stream().anyMatch(setting -> setting.stateVersion() == 3) -> 3;
+            case Append append when AppendItem.needFlags(append.items()) -> 3;
+            case Transaction transaction when AppendItem.needFlags(transaction.items()) -> 3;
+            case Compact compact when !compact.compaction().holds().isEmpty() -> StateVersion.DELETE_HOLDS;
+            case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
+            case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
+            case Rewind _, Retain _, ForgetProducers _ -> 3;
+            case ForgetDeletedLogs _ -> StateVersion.DELETED_LOGS;
+            case Archive _, SweepPacks _, AdoptPacks _, SkipOffsets _ -> 3;
+            case CreateSeries _, GrowSeries _, ConfigureSeries _, DeleteSeries _ -> 3;
+            case InitTransactions _, JoinTransaction _, EndTransaction _, ExpireTransactions _ -> 3;
+        };
+    }
+
+    /**
+     * Encodes the command into a new buffer, ready to be read.
+     *
+     * @throws IllegalArgumentException if a name is longer than 65,535 bytes; {@code LogName.problem} allows far fewer
+     */
+    default ByteBuffer encode() {
+        return CommandCodec.encode(this);
+    }
+
+    /** Decodes a command. The batches of an append are views of {@code source}. */
+    static Command decode(ByteBuffer source) throws MalformedException {
+        return CommandDecoder.decode(source);
+    }
+}

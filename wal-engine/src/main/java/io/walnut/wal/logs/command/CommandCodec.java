@@ -1,0 +1,527 @@
+package io.walnut.wal.logs.command;
+
+import io.walnut.wal.logs.Bytes;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.RecordTimes;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.command.Command.Alter;
+import io.walnut.wal.logs.command.Command.Append;
+import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.Command.CommitCursor;
+import io.walnut.wal.logs.command.Command.Compact;
+import io.walnut.wal.logs.command.Command.Configure;
+import io.walnut.wal.logs.command.Command.Create;
+import io.walnut.wal.logs.command.Command.CursorMove;
+import io.walnut.wal.logs.command.Command.Delete;
+import io.walnut.wal.logs.command.Command.Expire;
+import io.walnut.wal.logs.command.Command.Fence;
+import io.walnut.wal.logs.command.Command.Lease;
+import io.walnut.wal.logs.command.Command.OpenProducer;
+import io.walnut.wal.logs.command.Command.ResolveProducer;
+import io.walnut.wal.logs.command.Command.Rewind;
+import io.walnut.wal.logs.command.Command.Seal;
+import io.walnut.wal.logs.command.Command.Transaction;
+import io.walnut.wal.logs.command.Command.Trim;
+import io.walnut.wal.logs.command.Command.Upgrade;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.DeleteHolds;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * The encoding of commands. Little endian:
+ *
+ * <pre>
+ *  create         | 1 |  1 | timestamp i64 | name |
+ *  seal           | 1 |  2 | log id u64 | name |
+ *  trim           | 1 |  3 | log id u64 | before offset i64 | name |
+ *  delete         | 1 |  4 | log id u64 | name |
+ *  append         | 1 |  5 | timestamp i64 | items u32 | item ... |
+ *  create with    | 1 |  6 | timestamp i64 | settings | name |
+ *  append if      | 1 |  7 | timestamp i64 | all or none u8 | items u32 | condition item ... |
+ *  alter          | 1 |  8 | log id u64 | settings | name |
+ *  fence          | 1 |  9 | log id u64 | writer epoch i64 | name |
+ *  commit cursor  | 1 | 10 | log id u64 | offset i64 | name | cursor name |
+ *  upgrade        | 1 | 11 | version i64 |
+ *  transaction    | 1 | 12 | timestamp i64 | items u32 | condition item ... | moves u32 | move ... |
+ *  lease          | 1 | 13 | timestamp i64 | log id u64 | duration ms i64 | epoch i64 | cursor name | owner |
+ *  open producer  | 1 | 14 | log id u64 | producer id u64 | epoch u32 | remove u8 |
+ *  configure      | 1 | 15 | timestamp i64 | log id u64 | create u8 | changes u8 | (setting u8 | value i64) ... | name |
+ *  expire         | 1 | 16 | timestamp i64 | logs u32 | log id u64 ... |
+ *  compact        | 1 | 17 | log id u64 | keep deletes ms i64 | ranges u32 | (from i64 | to i64) ...
+ *                          | clean offset i64 | timestamp i64 | expires i64 |
+ *  resolve        | 1 | 18 | log id u64 | producer id u64 | epoch u32 | began at i64 |
+ *  rewind         | 1 | 19 | timestamp i64 |
+ *  forget         | 1 | 21 | timestamp i64 | idle ms i64 | logs u32 | log id u64 ... |
+ *  create series  | 1 | 22 | timestamp i64 | name | count i32 | changes | attributes |
+ *  grow series    | 1 | 23 | timestamp i64 | series | new count i32 |
+ *  change series  | 1 | 24 | series | changes | has attributes u8 | attributes, if so |
+ *  delete series  | 1 | 25 | series |
+ *  append         | 1 | 26 | timestamp i64 | all or none u8 | items u32 | flagged item ... |
+ *  transaction    | 1 | 27 | timestamp i64 | items u32 | flagged item ... | moves u32 | move ... |
+ *  init           | 1 | 28 | timestamp i64 | id | timeout ms i32 | new producer id i64 | has expected u8 | producer, if so |
+ *  join           | 1 | 29 | timestamp i64 | id | producer | logs u32 | log id u64 ... |
+ *  end            | 1 | 30 | timestamp i64 | id | producer | commit u8 |
+ *  expire ids     | 1 | 31 | timestamp i64 | idle ms i64 | producers u32 | producer id u64 ... |
+ *  archive        | 1 | 32 | term i64 | number i64 | history | bytes i32 | crc32c u32 | extents u32 | {@link Extent} ... |
+ *  sweep packs    | 1 | 33 | timestamp i64 | delay ms i64 | term i64 | number i64 |
+ *  adopt packs    | 1 | 34 | 0 i64 | history |
+ *  skip offsets   | 1 | 40 | log id i64 | from i64 | to i64 | expected epoch i64 | new epoch i64 |
+ *  compact        | 1 | 47 | as 17 | holds u8 | (from i64 | to i64 | until i64) ... |
+ *                   |   +- kind u8
+ *                   +- version u8
+ *
+ *  item       log id u64 | producer id u64 | epoch u32 | sequence i64 | count i32 | crc32c u32 | length u32 | length bytes
+ *  condition  expected offset i64 | writer epoch i64
+ *  move       log id u64 | expected offset i64 | offset i64 | lease epoch i64 | cursor name
+ *  settings   age ms i64 | records i64 | bytes i64 | idle ms i64
+ *  flagged    flags u8: 1 append time, 2 own times, 4 transactional, 8 condition | highest time i64, if 2 | condition, if 8
+ *  producer   producer id u64 | epoch i32
+ *  series     first log id u64 | count i32 | name
+ *  changes    count u8 | (setting u8 | value i64) ...
+ *  name       length u16 | UTF-8
+ * </pre>
+ */
+final class CommandCodec {
+    private static final int SETTINGS_BYTES = 4 * 8;
+    static final int MOVE_BYTES = 4 * 8 + 2;
+
+    // The flags of an item, above those of its record times.
+    static final int TRANSACTIONAL = 4;
+    static final int CONDITIONAL = 8;
+    static final int KEYS = 16;
+
+    /** What precedes each item of a command. */
+    enum ItemPrefix {
+        NONE,
+        CONDITION,
+        FLAGS
+    }
+
+    private CommandCodec() {}
+
+    static ByteBuffer encode(Command command) {
+        return switch (command) {
+            case Create create
+            when create.settings().equals(LogSettings.KEEP_ALL) ->
+                named(1, 8, create.name(), target -> target.putLong(create.timestampMs()));
+            case Create create ->
+                named(6, 8 + SETTINGS_BYTES, create.name(), target -> {
+                    target.putLong(create.timestampMs());
+                    put(target, create.settings());
+                });
+            case Seal seal -> named(2, 8, seal.name(), target -> target.putLong(seal.logId()));
+            case Trim trim ->
+                named(
+                        3,
+                        8 + 8,
+                        trim.name(),
+                        target -> target.putLong(trim.logId()).putLong(trim.beforeOffset()));
+            case Delete delete -> named(4, 8, delete.name(), target -> target.putLong(delete.logId()));
+            case Alter alter ->
+                named(8, 8 + SETTINGS_BYTES, alter.name(), target -> {
+                    target.putLong(alter.logId());
+                    put(target, alter.settings());
+                });
+            case Fence fence ->
+                named(
+                        9,
+                        8 + 8,
+                        fence.name(),
+                        target -> target.putLong(fence.logId()).putLong(fence.epoch()));
+            case CommitCursor commit -> {
+                byte[] name = Bytes.text(commit.name());
+                byte[] cursor = Bytes.text(commit.cursor());
+                ByteBuffer target = allocate(10, 8 + 8 + 2 + name.length + 2 + cursor.length)
+                        .putLong(commit.logId())
+                        .putLong(commit.offset());
+                Bytes.putString(target, name);
+                Bytes.putString(target, cursor);
+                yield target.flip();
+            }
+            case Command.CreateSeries create ->
+                new FieldWriter(22)
+                        .i64(create.timestampMs())
+                        .text(create.name())
+                        .i32(create.count())
+                        .changes(create.settings())
+                        .text(create.attributes())
+                        .finish();
+            case Command.GrowSeries(long timestampMs, LogSeries series, int newCount) ->
+                new FieldWriter(23)
+                        .i64(timestampMs)
+                        .series(series)
+                        .i32(newCount)
+                        .finish();
+            case Command.ConfigureSeries configure -> {
+                String attributes = configure.attributes();
+                FieldWriter fields = new FieldWriter(24)
+                        .series(configure.series())
+                        .changes(configure.changes())
+                        .flag(attributes != null);
+                yield (attributes == null ? fields : fields.text(attributes)).finish();
+            }
+            case Command.DeleteSeries(LogSeries series) ->
+                new FieldWriter(25).series(series).finish();
+            case Command.InitTransactions init -> {
+                ProducerEpoch expected = init.expected();
+                FieldWriter fields = new FieldWriter(28)
+                        .i64(init.timestampMs())
+                        .text(init.id())
+                        .i32(init.timeoutMs())
+                        .i64(init.newProducerId())
+                        .flag(expected != null);
+                yield (expected == null ? fields : fields.producer(expected)).finish();
+            }
+            case Command.JoinTransaction join ->
+                new FieldWriter(29)
+                        .i64(join.timestampMs())
+                        .text(join.id())
+                        .producer(join.producer())
+                        .ids(join.logIds())
+                        .finish();
+            case Command.EndTransaction end ->
+                new FieldWriter(30)
+                        .i64(end.timestampMs())
+                        .text(end.id())
+                        .producer(end.producer())
+                        .flag(end.commit())
+                        .finish();
+            case Command.ExpireTransactions(long timestampMs, long idleMs, List<Long> producerIds) ->
+                new FieldWriter(31)
+                        .i64(timestampMs)
+                        .i64(idleMs)
+                        .ids(producerIds)
+                        .finish();
+            case Command.Archive(Pack pack, List<Extent> extents) ->
+                new FieldWriter(32)
+                        .pack(pack.id())
+                        .text(pack.history())
+                        .i32(pack.bytes())
+                        .i32(pack.crc32c())
+                        .extents(extents)
+                        .finish();
+            case Command.SweepPacks(long timestampMs, long delayMs, PackId barred) ->
+                new FieldWriter(33).i64(timestampMs).i64(delayMs).pack(barred).finish();
+            case Command.SkipOffsets skip ->
+                new FieldWriter(40)
+                        .i64(skip.logId())
+                        .i64(skip.fromOffset())
+                        .i64(skip.toOffset())
+                        .i64(skip.expectedEpoch())
+                        .i64(skip.newEpoch())
+                        .finish();
+            case Command.ForgetDeletedLogs _ -> new FieldWriter(39).i64(0).finish();
+            case Command.AdoptPacks(String history) ->
+                new FieldWriter(34).i64(0).text(history).finish();
+            case Append append -> append(append, Integer.MAX_VALUE).getFirst();
+            case Configure configure -> configure(configure);
+            case Expire(long timestampMs, List<Long> logIds) -> {
+                ByteBuffer target = allocate(16, 8 + 4 + 8 * logIds.size())
+                        .putLong(timestampMs)
+                        .putInt(logIds.size());
+                logIds.forEach(target::putLong);
+                yield target.flip();
+            }
+            case Command.Retain(long timestampMs, List<Command.Retain.Due> logs) -> {
+                ByteBuffer target = allocate(20, 8 + 4 + Command.Retain.DUE_BYTES * logs.size())
+                        .putLong(timestampMs)
+                        .putInt(logs.size());
+                logs.forEach(due -> target.putLong(due.logId())
+                        .putLong(due.beforeOffset())
+                        .putLong(due.cutoffMs())
+                        .putLong(due.maxBytes()));
+                yield target.flip();
+            }
+            case Command.ForgetProducers(long timestampMs, long idleMs, List<Long> logIds) -> {
+                ByteBuffer target = allocate(21, 8 + 8 + 4 + 8 * logIds.size())
+                        .putLong(timestampMs)
+                        .putLong(idleMs)
+                        .putInt(logIds.size());
+                logIds.forEach(target::putLong);
+                yield target.flip();
+            }
+            case Compact compact -> compact(compact);
+            case Upgrade(long version) -> allocate(11, 8).putLong(version).flip();
+            case Rewind(long timestampMs) ->
+                allocate(19, 8).putLong(timestampMs).flip();
+            case Transaction transaction -> transaction(transaction);
+            case ResolveProducer(long logId, long producerId, int epoch, long beganAt) ->
+                allocate(18, 8 + 8 + 4 + 8)
+                        .putLong(logId)
+                        .putLong(producerId)
+                        .putInt(epoch)
+                        .putLong(beganAt)
+                        .flip();
+            case OpenProducer(long logId, long producerId, int epoch, boolean remove) ->
+                allocate(14, 8 + 8 + 4 + 1)
+                        .putLong(logId)
+                        .putLong(producerId)
+                        .putInt(epoch)
+                        .put((byte) (remove ? 1 : 0))
+                        .flip();
+            case Lease lease -> {
+                byte[] cursor = Bytes.text(lease.cursor());
+                byte[] owner = Bytes.text(lease.owner());
+                ByteBuffer target = allocate(13, 4 * 8 + 2 + cursor.length + 2 + owner.length)
+                        .putLong(lease.timestampMs())
+                        .putLong(lease.logId())
+                        .putLong(lease.durationMs())
+                        .putLong(lease.epoch());
+                Bytes.putString(target, cursor);
+                Bytes.putString(target, owner);
+                yield target.flip();
+            }
+        };
+    }
+
+    private interface Fields {
+        void putTo(ByteBuffer target);
+    }
+
+    private static ByteBuffer named(int kind, int bytes, String name, Fields fields) {
+        byte[] text = Bytes.text(name);
+        ByteBuffer target = allocate(kind, bytes + 2 + text.length);
+        fields.putTo(target);
+        Bytes.putString(target, text);
+        return target.flip();
+    }
+
+    private static ByteBuffer configure(Configure configure) {
+        return new FieldWriter(15)
+                .i64(configure.timestampMs())
+                .i64(configure.logId())
+                .flag(configure.create())
+                .changes(configure.changes())
+                .text(configure.name())
+                .finish();
+    }
+
+    private static ByteBuffer compact(Compact compact) {
+        Compaction compaction = compact.compaction();
+        OffsetRanges removed = compaction.removed();
+        List<DeleteHolds.Hold> holds = compaction.holds().list();
+        int bytes = 8 + 8 + 4 + 16 * removed.size() + 3 * 8;
+        ByteBuffer target = (holds.isEmpty() ? allocate(17, bytes) : allocate(47, bytes + 1 + 3 * 8 * holds.size()))
+                .putLong(compact.logId())
+                .putLong(compact.keepDeletesMs())
+                .putInt(removed.size());
+        for (int i = 0; i < removed.size(); i++) {
+            target.putLong(removed.from(i)).putLong(removed.to(i));
+        }
+        target.putLong(compaction.cleanOffset())
+                .putLong(compaction.timestampMs())
+                .putLong(compaction.expiresMs());
+        if (!holds.isEmpty()) {
+            target.put((byte) holds.size());
+            holds.forEach(hold ->
+                    target.putLong(hold.fromOffset()).putLong(hold.toOffset()).putLong(hold.untilMs()));
+        }
+        return target.flip();
+    }
+
+    /** Returns the command in parts. A batch that is longer than {@code copiedBytes} is not copied, but is a part of its own. */
+    static List<ByteBuffer> append(Append append, int copiedBytes) {
+        boolean conditions = append.allOrNone();
+        for (AppendItem item : append.items()) {
+            conditions |= item.hasConditions();
+        }
+        ItemPrefix prefix = AppendItem.needFlags(append.items())
+                ? ItemPrefix.FLAGS
+                : conditions ? ItemPrefix.CONDITION : ItemPrefix.NONE;
+        int kind = switch (prefix) {
+            case NONE -> 5;
+            case CONDITION -> 7;
+            case FLAGS -> 26;
+        };
+        int bytes = Math.addExact(8 + (prefix == ItemPrefix.NONE ? 0 : 1) + 4, size(append.items(), prefix));
+        for (AppendItem item : append.items()) {
+            bytes -= item.bytes().remaining() > copiedBytes ? item.bytes().remaining() : 0;
+        }
+        ByteBuffer target = allocate(kind, bytes).putLong(append.timestampMs());
+        if (prefix != ItemPrefix.NONE) {
+            target.put((byte) (append.allOrNone() ? 1 : 0));
+        }
+        target.putInt(append.items().size());
+        List<ByteBuffer> parts = new ArrayList<>();
+        int from = 0;
+        for (AppendItem item : append.items()) {
+            putFields(target, item, prefix);
+            if (item.bytes().remaining() > copiedBytes) {
+                parts.add(target.slice(from, target.position() - from));
+                parts.add(item.bytes().slice());
+                from = target.position();
+            } else {
+                target.put(item.bytes().duplicate());
+            }
+        }
+        parts.add(target.slice(from, target.position() - from).order(ByteOrder.LITTLE_ENDIAN));
+        return parts;
+    }
+
+    private static ByteBuffer transaction(Transaction transaction) {
+        ItemPrefix prefix = AppendItem.needFlags(transaction.items()) ? ItemPrefix.FLAGS : ItemPrefix.CONDITION;
+        int bytes = Math.addExact(8 + 4 + 4, size(transaction.items(), prefix));
+        for (CursorMove move : transaction.moves()) {
+            bytes += MOVE_BYTES + Bytes.text(move.cursor()).length;
+        }
+        ByteBuffer target = allocate(prefix == ItemPrefix.FLAGS ? 27 : 12, bytes)
+                .putLong(transaction.timestampMs())
+                .putInt(transaction.items().size());
+        for (AppendItem item : transaction.items()) {
+            putFields(target, item, prefix);
+            target.put(item.bytes().duplicate());
+        }
+        target.putInt(transaction.moves().size());
+        for (CursorMove move : transaction.moves()) {
+            target.putLong(move.logId())
+                    .putLong(move.expectedOffset())
+                    .putLong(move.offset())
+                    .putLong(move.leaseEpoch());
+            Bytes.putString(target, Bytes.text(move.cursor()));
+        }
+        return target.flip();
+    }
+
+    private static int size(List<AppendItem> items, ItemPrefix prefix) {
+        long bytes = 0;
+        for (AppendItem item : items) {
+            bytes += (long) Command.ITEM_OVERHEAD_BYTES + item.bytes().remaining();
+            if (prefix == ItemPrefix.FLAGS) {
+                bytes += item.recordTimes().storesHighest() ? Command.FLAGS_BYTES : 1;
+                bytes += item.keys().sizeBytes();
+            }
+            if (prefix == ItemPrefix.CONDITION || item.hasConditions()) {
+                bytes += Command.CONDITION_BYTES;
+            }
+        }
+        return Math.toIntExact(bytes);
+    }
+
+    /** Writes what precedes the bytes of a batch. */
+    private static void putFields(ByteBuffer target, AppendItem item, ItemPrefix prefix) {
+        if (prefix == ItemPrefix.FLAGS) {
+            RecordTimes times = item.recordTimes();
+            target.put((byte) (times.flags()
+                    | (item.transactional() ? TRANSACTIONAL : 0)
+                    | (item.hasConditions() ? CONDITIONAL : 0)
+                    | (item.keys().isEmpty() ? 0 : KEYS)));
+            if (times.storesHighest()) {
+                target.putLong(times.highestMs());
+            }
+            if (!item.keys().isEmpty()) {
+                item.keys().writeTo(target);
+            }
+        }
+        if (prefix == ItemPrefix.CONDITION || item.hasConditions()) {
+            target.putLong(item.expectedOffset()).putLong(item.writerEpoch());
+        }
+        target.putLong(item.logId())
+                .putLong(item.producerId())
+                .putInt(item.producerEpoch())
+                .putLong(item.sequence())
+                .putInt(item.count())
+                .putInt(item.crc32c())
+                .putInt(item.bytes().remaining());
+    }
+
+    private static ByteBuffer allocate(int kind, int bytes) {
+        return ByteBuffer.allocate(Math.addExact(2, bytes))
+                .order(ByteOrder.LITTLE_ENDIAN)
+                .put((byte) Command.VERSION)
+                .put((byte) kind);
+    }
+
+    private static void put(ByteBuffer target, LogSettings settings) {
+        target.putLong(settings.maxAgeMs())
+                .putLong(settings.maxRecords())
+                .putLong(settings.maxBytes())
+                .putLong(settings.idleSealMs());
+    }
+
+    /** Writes a small command into a buffer that grows. */
+    private static final class FieldWriter {
+        private ByteBuffer target;
+
+        FieldWriter(int kind) {
+            target = allocate(kind, 64);
+        }
+
+        private ByteBuffer room(int bytes) {
+            if (target.remaining() < bytes) {
+                target = ByteBuffer.allocate(2 * target.capacity() + bytes)
+                        .order(ByteOrder.LITTLE_ENDIAN)
+                        .put(target.flip());
+            }
+            return target;
+        }
+
+        FieldWriter flag(boolean value) {
+            room(1).put((byte) (value ? 1 : 0));
+            return this;
+        }
+
+        FieldWriter i32(int value) {
+            room(4).putInt(value);
+            return this;
+        }
+
+        FieldWriter i64(long value) {
+            room(8).putLong(value);
+            return this;
+        }
+
+        FieldWriter text(String value) {
+            byte[] text = Bytes.text(value);
+            Bytes.putString(room(2 + text.length), text);
+            return this;
+        }
+
+        FieldWriter producer(ProducerEpoch producer) {
+            return i64(producer.producerId()).i32(producer.epoch());
+        }
+
+        FieldWriter pack(PackId id) {
+            return i64(id.term()).i64(id.number());
+        }
+
+        FieldWriter extents(List<Extent> extents) {
+            room(4 + Extent.BYTES * extents.size()).putInt(extents.size());
+            extents.forEach(extent -> target.put(extent.encode()));
+            return this;
+        }
+
+        FieldWriter ids(List<Long> ids) {
+            room(4 + 8 * ids.size()).putInt(ids.size());
+            ids.forEach(target::putLong);
+            return this;
+        }
+
+        FieldWriter series(LogSeries series) {
+            return i64(series.firstLogId()).i32(series.count()).text(series.name());
+        }
+
+        FieldWriter changes(Map<Setting, Long> changes) {
+            room(1).put((byte) changes.size());
+            new TreeMap<>(changes)
+                    .forEach((setting, value) ->
+                            room(1 + 8).put((byte) setting.number).putLong(value));
+            return this;
+        }
+
+        ByteBuffer finish() {
+            return ByteBuffer.wrap(Arrays.copyOf(target.array(), target.position()))
+                    .order(ByteOrder.LITTLE_ENDIAN);
+        }
+    }
+}

@@ -1,0 +1,364 @@
+package io.walnut.wal.logs.command;
+
+import io.walnut.wal.logs.Bytes;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.NewerCommandException;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.RecordTimes;
+import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.command.Command.Alter;
+import io.walnut.wal.logs.command.Command.Append;
+import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.Command.CommitCursor;
+import io.walnut.wal.logs.command.Command.Compact;
+import io.walnut.wal.logs.command.Command.Configure;
+import io.walnut.wal.logs.command.Command.Create;
+import io.walnut.wal.logs.command.Command.CursorMove;
+import io.walnut.wal.logs.command.Command.Delete;
+import io.walnut.wal.logs.command.Command.Expire;
+import io.walnut.wal.logs.command.Command.Fence;
+import io.walnut.wal.logs.command.Command.Lease;
+import io.walnut.wal.logs.command.Command.OpenProducer;
+import io.walnut.wal.logs.command.Command.ResolveProducer;
+import io.walnut.wal.logs.command.Command.Rewind;
+import io.walnut.wal.logs.command.Command.Seal;
+import io.walnut.wal.logs.command.Command.Transaction;
+import io.walnut.wal.logs.command.Command.Trim;
+import io.walnut.wal.logs.command.Command.Upgrade;
+import io.walnut.wal.logs.command.CommandCodec.ItemPrefix;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.DeleteHolds;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+
+/** Decodes and checks what {@link CommandCodec} has encoded. */
+final class CommandDecoder {
+    private CommandDecoder() {}
+
+    static Command decode(ByteBuffer source) throws MalformedException {
+        try {
+            return Bytes.decode("command", source, CommandDecoder::decode);
+        } catch (IllegalArgumentException e) { // a value has refused its fields
+            throw new MalformedException("command: " + e.getMessage());
+        }
+    }
+
+    private static Command decode(Bytes bytes) throws MalformedException {
+        int version = bytes.u8();
+        int kind = bytes.u8();
+        if (version != Command.VERSION) {
+            throw new NewerCommandException(
+                    "command: version " + version + ", this program supports " + Command.VERSION);
+        }
+        long first = bytes.i64(); // a timestamp or the id of a log
+        return switch (kind) {
+            case 1 -> new Create(first, bytes.string());
+            case 2 -> new Seal(bytes.string(), first);
+            case 3 -> {
+                long beforeOffset = bytes.i64();
+                yield new Trim(bytes.string(), first, beforeOffset);
+            }
+            case 4 -> new Delete(bytes.string(), first);
+            case 5 -> new Append(first, items(bytes, ItemPrefix.NONE, 1), false);
+            case 6 -> {
+                LogSettings settings = settings(bytes);
+                yield new Create(first, bytes.string(), settings);
+            }
+            case 7 -> {
+                boolean allOrNone = flag(bytes);
+                yield new Append(first, items(bytes, ItemPrefix.CONDITION, 1), allOrNone);
+            }
+            case 8 -> {
+                LogSettings settings = settings(bytes);
+                yield new Alter(bytes.string(), first, settings);
+            }
+            case 9 -> {
+                long epoch = bytes.i64();
+                if (epoch < 1) {
+                    throw new MalformedException("fence command: writer epoch " + epoch + ", expected 1 or more");
+                }
+                yield new Fence(bytes.string(), first, epoch);
+            }
+            case 10 -> {
+                long offset = bytes.i64();
+                String name = bytes.string();
+                yield new CommitCursor(name, first, bytes.string(), offset);
+            }
+            case 11 -> new Upgrade(first);
+            case 12 -> new Transaction(first, items(bytes, ItemPrefix.CONDITION, 0), moves(bytes));
+            case 13 -> {
+                long logId = bytes.i64();
+                long durationMs = bytes.i64();
+                long epoch = bytes.i64();
+                if (durationMs < 0 || epoch < Command.NO_EPOCH) {
+                    throw new MalformedException("lease command: duration " + durationMs + " ms, epoch " + epoch);
+                }
+                yield new Lease(first, logId, bytes.string(), bytes.string(), durationMs, epoch);
+            }
+            case 14 -> new OpenProducer(first, producerId(bytes), bytes.i32(), flag(bytes));
+            case 15 -> {
+                long logId = bytes.i64();
+                boolean create = flag(bytes);
+                Map<Setting, Long> changes = changes(bytes);
+                yield new Configure(first, bytes.string(), logId, create, changes);
+            }
+            case 16 -> new Expire(first, ids(bytes));
+            case 17 ->
+                new Compact(first, bytes.i64(), new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64()));
+            case 47 ->
+                new Compact(
+                        first,
+                        bytes.i64(),
+                        new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64(), holds(bytes)));
+            case 18 -> new ResolveProducer(first, producerId(bytes), bytes.i32(), bytes.i64());
+            case 19 -> {
+                if (first < 0) {
+                    throw new MalformedException("rewind command: timestamp " + first + ", expected 0 or more");
+                }
+                yield new Rewind(first);
+            }
+            case 20 -> {
+                var logs = new ArrayList<Command.Retain.Due>();
+                for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
+                    logs.add(new Command.Retain.Due(bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64()));
+                }
+                yield new Command.Retain(first, logs);
+            }
+            case 21 -> {
+                long idleMs = bytes.i64();
+                if (first < 0 || idleMs < 0) {
+                    throw new MalformedException(
+                            "forget command: timestamp " + first + ", idle time " + idleMs + " ms, expected 0 or more");
+                }
+                yield new Command.ForgetProducers(first, idleMs, ids(bytes));
+            }
+            case 22 ->
+                new Command.CreateSeries(
+                        first, bytes.string(), seriesCount(bytes, 1), changes(bytes), attributes(bytes));
+            case 23 -> {
+                LogSeries series = series(bytes.i64(), bytes, 1);
+                yield new Command.GrowSeries(first, series, seriesCount(bytes, series.count() + 1L));
+            }
+            case 24 ->
+                new Command.ConfigureSeries(
+                        series(first, bytes, 0), changes(bytes), flag(bytes) ? attributes(bytes) : null);
+            case 25 -> new Command.DeleteSeries(series(first, bytes, 0));
+            case 26 -> {
+                boolean allOrNone = flag(bytes);
+                yield new Append(first, items(bytes, ItemPrefix.FLAGS, 1), allOrNone);
+            }
+            case 27 -> new Transaction(first, items(bytes, ItemPrefix.FLAGS, 0), moves(bytes));
+            case 28 ->
+                new Command.InitTransactions(
+                        first,
+                        transactionalId(bytes),
+                        within("the timeout", bytes.i32(), 1, Integer.MAX_VALUE),
+                        positive("the new producer id", bytes.i64()),
+                        flag(bytes) ? producer(bytes) : null);
+            case 29 -> new Command.JoinTransaction(first, transactionalId(bytes), producer(bytes), ids(bytes));
+            case 30 -> new Command.EndTransaction(first, transactionalId(bytes), producer(bytes), flag(bytes));
+            case 31 -> {
+                long idleMs = bytes.i64();
+                if (idleMs < 0) {
+                    throw new MalformedException("command: the idle time is " + idleMs + ", expected 0 or more");
+                }
+                yield new Command.ExpireTransactions(first, idleMs, ids(bytes));
+            }
+            case 32 -> {
+                var pack = new Pack(new PackId(first, bytes.i64()), bytes.string(), bytes.i32(), bytes.i32());
+                var extents = new ArrayList<Extent>();
+                for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
+                    extents.add(Extent.decode(bytes.array(Extent.BYTES)));
+                }
+                yield new Command.Archive(pack, extents);
+            }
+            case 33 ->
+                new Command.SweepPacks(
+                        positive("the timestamp", first),
+                        positive("the delay", bytes.i64()),
+                        new PackId(bytes.i64(), bytes.i64()));
+            case 34 -> new Command.AdoptPacks(bytes.string());
+            case 39 -> new Command.ForgetDeletedLogs();
+            case 40 -> new Command.SkipOffsets(first, bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64());
+            default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
+        };
+    }
+
+    private static String transactionalId(Bytes bytes) throws MalformedException {
+        return text("the transactional id", bytes, 1, TransactionInfo.MAX_ID_BYTES);
+    }
+
+    private static ProducerEpoch producer(Bytes bytes) {
+        return new ProducerEpoch(bytes.i64(), bytes.i32());
+    }
+
+    private static long positive(String what, long value) throws MalformedException {
+        if (value < 1) {
+            throw new MalformedException("command: " + what + " is " + value + ", expected 1 or more");
+        }
+        return value;
+    }
+
+    private static LogSeries series(long firstLogId, Bytes bytes, int least) throws MalformedException {
+        int count = within("the size of a series", bytes.i32(), least, Integer.MAX_VALUE);
+        return new LogSeries(bytes.string(), firstLogId, count);
+    }
+
+    private static int seriesCount(Bytes bytes, long least) throws MalformedException {
+        return within("the new size of a series", bytes.i32(), least, LogSeries.MAX_LOGS);
+    }
+
+    private static String attributes(Bytes bytes) throws MalformedException {
+        return text("the attributes", bytes, 0, LogSeries.MAX_ATTRIBUTE_BYTES);
+    }
+
+    private static String text(String what, Bytes bytes, int leastBytes, int mostBytes) throws MalformedException {
+        String text = bytes.string();
+        int _ = within("the length of " + what, text.getBytes(StandardCharsets.UTF_8).length, leastBytes, mostBytes);
+        return text;
+    }
+
+    private static int within(String what, int value, long least, long most) throws MalformedException {
+        if (value < least || value > most) {
+            throw new MalformedException("command: " + what + " is " + value + ", expected " + least + " to " + most);
+        }
+        return value;
+    }
+
+    private static List<Long> ids(Bytes bytes) throws MalformedException {
+        var ids = new ArrayList<Long>();
+        for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
+            ids.add(bytes.i64());
+        }
+        return ids;
+    }
+
+    private static long producerId(Bytes bytes) throws MalformedException {
+        long id = bytes.i64();
+        if (id == 0) {
+            throw new MalformedException("producer command: producer id 0");
+        }
+        return id;
+    }
+
+    private static Map<Setting, Long> changes(Bytes bytes) throws MalformedException {
+        Map<Setting, Long> changes = new EnumMap<>(Setting.class);
+        for (int left = bytes.u8(); left > 0; left--) {
+            Setting setting = Setting.of(bytes.u8());
+            long value = bytes.i64();
+            if (value < 0 || changes.put(setting, value) != null) {
+                throw new MalformedException("command: " + setting + " is negative or occurs twice");
+            }
+        }
+        return changes;
+    }
+
+    private static DeleteHolds holds(Bytes bytes) throws MalformedException {
+        int count = bytes.u8();
+        if (count < 1 || count > DeleteHolds.MAX) {
+            throw new MalformedException("compact command: " + count + " holds, expected 1 to " + DeleteHolds.MAX);
+        }
+        DeleteHolds holds = DeleteHolds.NONE;
+        for (int i = 0; i < count; i++) {
+            holds = holds.with(new DeleteHolds.Hold(bytes.i64(), bytes.i64(), bytes.i64()));
+        }
+        return holds;
+    }
+
+    private static OffsetRanges ranges(Bytes bytes) throws MalformedException {
+        var ranges = new OffsetRanges.Builder();
+        try {
+            for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
+                ranges.add(bytes.i64(), bytes.i64());
+            }
+        } catch (IllegalArgumentException e) {
+            throw new MalformedException("compact command: " + e.getMessage());
+        }
+        return ranges.build();
+    }
+
+    private static boolean flag(Bytes bytes) throws MalformedException {
+        int flag = bytes.u8();
+        if (flag > 1) {
+            throw new MalformedException("command: a flag is " + flag + ", expected 0 or 1");
+        }
+        return flag == 1;
+    }
+
+    private static LogSettings settings(Bytes bytes) {
+        return new LogSettings(bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64());
+    }
+
+    private static List<CursorMove> moves(Bytes bytes) throws MalformedException {
+        int count = bytes.i32();
+        if (count < 0 || count > bytes.remaining() / CommandCodec.MOVE_BYTES) {
+            throw new MalformedException("transaction: " + count + " moves in " + bytes.remaining() + " bytes");
+        }
+        var moves = new ArrayList<CursorMove>(count);
+        for (int i = 0; i < count; i++) {
+            long logId = bytes.i64();
+            long expected = bytes.i64();
+            long offset = bytes.i64();
+            long epoch = bytes.i64();
+            var move = new CursorMove(logId, bytes.string(), expected, offset, epoch);
+            if (expected < Command.ANY_OFFSET || offset < Command.NO_CURSOR || epoch < Command.NO_EPOCH) {
+                throw new MalformedException("transaction: " + move);
+            }
+            moves.add(move);
+        }
+        return moves;
+    }
+
+    private static List<AppendItem> items(Bytes bytes, ItemPrefix prefix, int least) throws MalformedException {
+        int count = bytes.i32();
+        int overhead = Command.ITEM_OVERHEAD_BYTES + (prefix == ItemPrefix.CONDITION ? Command.CONDITION_BYTES : 0);
+        if (count < least || count > bytes.remaining() / overhead) {
+            throw new MalformedException("append command: " + count + " items in " + bytes.remaining() + " bytes");
+        }
+        var items = new ArrayList<AppendItem>(count);
+        for (int i = 0; i < count; i++) {
+            int flags = switch (prefix) {
+                case NONE -> 0;
+                case CONDITION -> CommandCodec.CONDITIONAL;
+                case FLAGS -> within("the flags byte of an item", bytes.u8(), 0, 2L * CommandCodec.KEYS - 1);
+            };
+            RecordTimes times = RecordTimes.of(flags, (flags & RecordTimes.OWN) != 0 ? bytes.i64() : 0);
+            KeyChecks keys = (flags & CommandCodec.KEYS) != 0 ? KeyChecks.read(bytes) : KeyChecks.NONE;
+            boolean conditions = (flags & CommandCodec.CONDITIONAL) != 0;
+            long expectedOffset = conditions ? bytes.i64() : Command.ANY_OFFSET;
+            long writerEpoch = conditions ? bytes.i64() : Command.NO_EPOCH;
+            var item = new AppendItem(
+                    bytes.i64(),
+                    bytes.i64(),
+                    bytes.i32(),
+                    bytes.i64(),
+                    bytes.i32(),
+                    bytes.i32(),
+                    bytes.view(),
+                    expectedOffset,
+                    writerEpoch,
+                    (flags & CommandCodec.TRANSACTIONAL) != 0,
+                    times,
+                    keys);
+            if (item.count() < 1
+                    || item.sequence() < 0
+                    || (expectedOffset < Command.ANY_OFFSET && item.producerId() == 0)
+                    || writerEpoch < Command.NO_EPOCH) {
+                throw new MalformedException("append item: count " + item.count() + ", sequence " + item.sequence()
+                        + ", expected offset " + expectedOffset + ", writer epoch " + writerEpoch);
+            }
+            items.add(item);
+        }
+        return items;
+    }
+}

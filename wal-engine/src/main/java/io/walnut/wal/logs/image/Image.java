@@ -1,0 +1,419 @@
+package io.walnut.wal.logs.image;
+
+import static io.walnut.wal.logs.Varint.putVarint;
+
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.Bytes;
+import io.walnut.wal.logs.LogDetails;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.OpenTransaction;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.TransactionInfo.Status;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackUsage;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.DeleteHolds;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.index.FiledBatches;
+import io.walnut.wal.logs.index.IndexFile;
+import io.walnut.wal.logs.state.CursorState;
+import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.PackTable;
+import io.walnut.wal.logs.state.ProducerCodec;
+import java.io.BufferedOutputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.NoSuchElementException;
+import java.util.zip.CRC32C;
+import java.util.zip.CheckedOutputStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The encoding of the state of all logs. Equal states without index files have equal bytes. Big endian; {@code v} is a variable-length integer in
+ * base 128:
+ *
+ * <pre>
+ *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | rewinds | files | layers | entries i32 | entry ...
+ *  | from version 4: ids v | transactional id ... | packs | length v | {@code KeyState} | crc32c u32 over all before
+ *
+ *  rewinds   count i32 | (from i64 | to i64) ...
+ *  files     end LSN i64 | count i32 | (from LSN i64 | to LSN i64 | id i64 | blocks i32 | batches i64 | dead i64) ...
+ *  layers    count i32 | (id i64 | blocks i32 | entries i32) ...
+ *  entry     log, or for a log that was deleted since the top layer: id v | u16 = 0
+ *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
+ *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
+ *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted | if deleted: since + 1 v
+ *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
+ *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
+ *            | if transactions are flagged: count v | (producer id i64 | epoch i32 | ranges as in the policy) ...
+ *            | if the archive is flagged: keep local ms v | keep local bytes v | extents v | {@link Extent} ...
+ *            | if holds are flagged: count v | (from v | to v | until v) ...
+ *  packs     barred term v | barred number v | count v
+ *            | (term v | number v | history u16 + UTF-8 | bytes i32 | crc32c u32 | live bytes v | since + 1 v) ...
+ *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
+ *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
+ *            In version 4, the slot has the flags of the record times, and the highest one may follow, as in a {@code Chunk}
+ *  filed     first LSN v | last LSN v | first timestamp v | bytes v
+ *  producer  id i64 | epoch i32 | next sequence v | opened v | ended v | (epoch i32 | records + 1 v) ...
+ *            | window v | (sequence v | count v | offset v | timestamp v) ...
+ *  extras    age ms v | records v | bytes v | idle ms v | writer epoch v | cursors v | cursor ...
+ *  cursor    name u16 + UTF-8 | offset v | moved v | owner u16 + UTF-8 | lease epoch v | lease expires v
+ *  policy    compact by key v | keep deletes ms v | codec v | record bytes v | bytes per second v | appends per second v
+ *            | ranges v | (distance from the previous one v | length v) ... | clean offset v | compacted v | expires v
+ *  transactional id
+ *            id u16 + UTF-8 | producer id i64 | epoch i32 | has previous u8 | if so: producer id i64 | epoch i32
+ *            | timeout ms v | status u8 | since v | logs v | log id v ...
+ * </pre>
+ *
+ * The version of an image is that of its state plus one. Only version 4 has the rewinds, the files, the {@linkplain ImageLayers layers} and {@code filed}; its
+ * {@code batches} are those that are not in files. From version 3 on, the producers of a log are followed by the offset below which
+ * it has forgotten others. Version 2 lacks that, {@code opened}, {@code ended}, the policy, and all of a cursor after its offset.
+ * Version 1 also lacks the {@code bytes} of batches, and the extras.
+ *
+ * <p>In version 4, the number of producers is doubled, plus 1 if idle ones were forgotten. In that case they are followed by
+ * {@code forgotten below v | idle below v | idle epoch i32}, even if none is left. An empty window is followed by
+ * {@code seen + 1 v}, and unless that is 0, by {@code seen end offset v}.
+ */
+public final class Image {
+    static final byte[] MAGIC = "WLOGS".getBytes(StandardCharsets.US_ASCII);
+    static final int VERSION = 5;
+    static final int OLDEST_VERSION = 1;
+
+    /** The version of the entries in a layer. If they change, the header must say which version each layer has. */
+    static final int LAYER_VERSION = 4;
+
+    static final int SEALED = 1;
+    static final int EXTRAS = 2;
+    static final int POLICY = 4;
+    static final int FILED = 8;
+    static final int ATTRIBUTES = 16;
+    static final int TRANSACTIONS = 32;
+    static final int ARCHIVE = 64;
+    static final int FURTHER_FLAGS = 128;
+
+    // The further flags.
+    static final int HOLDS = 1;
+    static final int END_WAS_HIDDEN = 2;
+    static final int DELETED = 4;
+
+    /** A status is stored as its position in this list. */
+    static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
+
+    private static final int BUFFER_BYTES = 1 << 16;
+    static final BatchLocation NO_BATCH = new BatchLocation(0, 0, 0, 0, 0, 0);
+
+    private Image() {}
+
+    /** The fields of an image in front of the logs. */
+    public record Header(
+            int version,
+            long nextLogId,
+            long lastTimestampMs,
+            Rewinds rewinds,
+            List<IndexFile> files,
+            long filedLsn,
+            List<IndexFile> layers) {
+        Header withLayers(List<IndexFile> named) {
+            return new Header(version, nextLogId, lastTimestampMs, rewinds, files, filedLsn, named);
+        }
+    }
+
+    /** @param log a copy without pending removals, or null if the log has been deleted */
+    record Entry(long id, @Nullable LogState log) {}
+
+    /** Supplies entries, sorted by id. */
+    interface Source {
+        Entry next();
+    }
+
+    record Entries(int count, Source source) {
+        static final Entries NONE = new Entries(0, () -> {
+            throw new NoSuchElementException();
+        });
+    }
+
+    /** Writes the entries one by one, without collecting their batches in memory. Returns about their length. */
+    static long write(
+            OutputStream target,
+            Header header,
+            Entries entries,
+            List<TransactionInfo> transactions,
+            PackTable.Saved packs,
+            byte[] keys)
+            throws IOException {
+        int version = header.version() + 1;
+        CRC32C crc = new CRC32C();
+        DataOutputStream out =
+                new DataOutputStream(new BufferedOutputStream(new CheckedOutputStream(target, crc), BUFFER_BYTES));
+        out.write(MAGIC);
+        out.writeByte(version);
+        out.writeLong(header.nextLogId());
+        out.writeLong(header.lastTimestampMs());
+        if (version > 3) {
+            out.writeInt(header.rewinds().steps().size());
+            for (Rewinds.Step step : header.rewinds().steps()) {
+                out.writeLong(step.fromMs());
+                out.writeLong(step.toMs());
+            }
+            out.writeLong(header.filedLsn());
+            out.writeInt(header.files().size());
+            for (IndexFile file : header.files()) {
+                out.writeLong(file.fromLsn);
+                out.writeLong(file.toLsn);
+                out.writeLong(file.id);
+                out.writeInt(file.blocks);
+                out.writeLong(file.entries);
+                out.writeLong(file.deadBatches);
+            }
+            out.writeInt(header.layers().size());
+            for (IndexFile layer : header.layers()) {
+                out.writeLong(layer.id);
+                out.writeInt(layer.blocks);
+                out.writeInt(Math.toIntExact(layer.entries));
+            }
+        }
+        out.writeInt(entries.count());
+        write(out, entries, version);
+        long entryBytes = out.size();
+        if (version > 3) {
+            writeTransactions(out, transactions);
+            writePacks(out, packs);
+            putVarint(out, keys.length);
+            out.write(keys);
+        }
+        out.flush(); // the checksum only includes bytes that have left the buffer
+        out.writeInt((int) crc.getValue());
+        out.flush();
+        return entryBytes;
+    }
+
+    /** Writes the content of a layer, which is only the entries. Its file has the checksums. */
+    static void writeLayer(OutputStream target, Entries entries) throws IOException {
+        var out = new DataOutputStream(new BufferedOutputStream(target, BUFFER_BYTES));
+        write(out, entries, LAYER_VERSION);
+        out.flush();
+    }
+
+    private static void write(DataOutputStream out, Entries entries, int version) throws IOException {
+        for (int i = 0; i < entries.count(); i++) {
+            Entry entry = entries.source().next();
+            LogState log = entry.log();
+            if (log == null) {
+                putVarint(out, entry.id());
+                putText(out, "");
+            } else {
+                write(out, log, version);
+            }
+        }
+    }
+
+    private static void write(DataOutputStream out, LogState log, int version) throws IOException {
+        LogDetails details = log.details(0);
+        FiledBatches filed = log.filed;
+        LogInfo info = details.info();
+        boolean extras = !details.settings().equals(LogSettings.KEEP_ALL)
+                || details.writerEpoch() != Command.NO_EPOCH
+                || !details.cursors().isEmpty();
+        boolean policy =
+                !log.policy().equals(LogPolicy.NONE) || !log.compaction().equals(Compaction.NONE);
+        boolean attributes = log.policy().minCompactionLagMs() != 0
+                || log.policy().idempotencyWindowMs() != 0
+                || !log.attributes().isEmpty();
+        List<OpenTransaction> transactions = log.openTransactions();
+        boolean archive = log.policy().archives() || !log.archived().isEmpty();
+        List<DeleteHolds.Hold> holds = log.compaction().holds().list();
+        int further =
+                (holds.isEmpty() ? 0 : HOLDS) | (log.endWasHidden() ? END_WAS_HIDDEN : 0) | (log.deleted ? DELETED : 0);
+        putVarint(out, info.id());
+        putText(out, info.name());
+        putVarint(out, info.createdMs());
+        putVarint(out, info.lastAppendMs());
+        putVarint(out, info.startOffset());
+        putVarint(out, info.endOffset());
+        out.writeByte((info.sealed() ? SEALED : 0)
+                | (extras ? EXTRAS : 0)
+                | (policy ? POLICY : 0)
+                | (filed != null ? FILED : 0)
+                | (attributes ? ATTRIBUTES : 0)
+                | (archive ? ARCHIVE : 0)
+                | (transactions.isEmpty() ? 0 : TRANSACTIONS)
+                | (further == 0 ? 0 : FURTHER_FLAGS));
+        if (further != 0) {
+            putVarint(out, further);
+        }
+        if (log.deleted) {
+            putVarint(out, log.deletedMs() + 1);
+        }
+        putVarint(out, log.batchesInHeap());
+        BatchLocation[] before = {NO_BATCH};
+        try {
+            log.eachInHeap(chunk -> {
+                BatchLocation batch = chunk.batch();
+                try {
+                    write(out, batch, before[0], version);
+                } catch (IOException e) {
+                    throw new UncheckedIOException(e);
+                }
+                before[0] = batch;
+            });
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
+        }
+        if (filed != null) {
+            putVarint(out, filed.firstLsn());
+            putVarint(out, log.lastLsn());
+            putVarint(out, filed.firstTimestampMs());
+            putVarint(out, filed.bytes());
+        }
+        ProducerCodec.write(out, log.producers(), version);
+        if (extras) {
+            writeExtras(out, details, log.cursors(), version);
+        }
+        if (policy) {
+            writePolicy(out, log.policy(), log.compaction());
+        }
+        if (attributes) {
+            putVarint(out, log.policy().minCompactionLagMs());
+            putVarint(out, log.policy().idempotencyWindowMs());
+            putText(out, log.attributes());
+        }
+        if (!transactions.isEmpty()) {
+            putVarint(out, transactions.size());
+            for (OpenTransaction open : transactions) {
+                putProducer(out, open.producer());
+                putRanges(out, open.offsets());
+            }
+        }
+        if (archive) {
+            putVarint(out, log.policy().keepLocalMs());
+            putVarint(out, log.policy().keepLocalBytes());
+            putVarint(out, log.archived().list().size());
+            for (Extent extent : log.archived().list()) {
+                out.write(extent.encode());
+            }
+        }
+        if (!holds.isEmpty()) {
+            putVarint(out, holds.size());
+            for (DeleteHolds.Hold hold : holds) {
+                putVarint(out, hold.fromOffset());
+                putVarint(out, hold.toOffset());
+                putVarint(out, hold.untilMs());
+            }
+        }
+    }
+
+    private static void writePacks(DataOutputStream out, PackTable.Saved table) throws IOException {
+        putVarint(out, table.barred().term());
+        putVarint(out, table.barred().number());
+        putVarint(out, table.packs().size());
+        for (PackUsage usage : table.packs()) {
+            Pack pack = usage.pack();
+            putVarint(out, pack.id().term());
+            putVarint(out, pack.id().number());
+            putText(out, pack.history());
+            out.writeInt(pack.bytes());
+            out.writeInt(pack.crc32c());
+            putVarint(out, usage.liveBytes());
+            putVarint(out, usage.sinceMs() + 1);
+        }
+    }
+
+    private static void writeTransactions(DataOutputStream out, List<TransactionInfo> transactions) throws IOException {
+        putVarint(out, transactions.size());
+        for (TransactionInfo known : transactions) {
+            putText(out, known.id());
+            putProducer(out, known.producer());
+            ProducerEpoch previous = known.previous();
+            out.writeBoolean(previous != null);
+            if (previous != null) {
+                putProducer(out, previous);
+            }
+            putVarint(out, known.timeoutMs());
+            out.writeByte(STATUSES.indexOf(known.status()));
+            putVarint(out, known.sinceMs());
+            putVarint(out, known.logIds().size());
+            for (long logId : known.logIds()) {
+                putVarint(out, logId);
+            }
+        }
+    }
+
+    private static void putProducer(DataOutputStream out, ProducerEpoch producer) throws IOException {
+        out.writeLong(producer.producerId());
+        out.writeInt(producer.epoch());
+    }
+
+    private static void putRanges(DataOutputStream out, OffsetRanges ranges) throws IOException {
+        putVarint(out, ranges.size());
+        for (int i = 0; i < ranges.size(); i++) {
+            putVarint(out, ranges.from(i) - (i == 0 ? 0 : ranges.to(i - 1)));
+            putVarint(out, ranges.to(i) - ranges.from(i));
+        }
+    }
+
+    private static void writePolicy(DataOutputStream out, LogPolicy policy, Compaction compaction) throws IOException {
+        putVarint(out, policy.compactByKey() ? 1 : 0);
+        putVarint(out, policy.keepDeletesMs());
+        putVarint(out, policy.codec());
+        putVarint(out, policy.maxRecordBytes());
+        putVarint(out, policy.maxBytesPerSecond());
+        putVarint(out, policy.maxAppendsPerSecond());
+        putRanges(out, compaction.removed());
+        putVarint(out, compaction.cleanOffset());
+        putVarint(out, compaction.timestampMs());
+        putVarint(out, compaction.expiresMs());
+    }
+
+    private static void writeExtras(
+            DataOutputStream out, LogDetails details, Map<String, CursorState> cursors, int version)
+            throws IOException {
+        LogSettings settings = details.settings();
+        putVarint(out, settings.maxAgeMs());
+        putVarint(out, settings.maxRecords());
+        putVarint(out, settings.maxBytes());
+        putVarint(out, settings.idleSealMs());
+        putVarint(out, details.writerEpoch());
+        putVarint(out, cursors.size());
+        for (Map.Entry<String, CursorState> named : cursors.entrySet()) {
+            CursorState cursor = named.getValue();
+            putText(out, named.getKey());
+            putVarint(out, cursor.offset());
+            if (version > 2) {
+                putVarint(out, cursor.movedMs());
+                putText(out, cursor.owner());
+                putVarint(out, cursor.leaseEpoch());
+                putVarint(out, cursor.leaseExpiresMs());
+            }
+        }
+    }
+
+    private static void write(DataOutputStream out, BatchLocation batch, BatchLocation before, int version)
+            throws IOException {
+        putVarint(out, batch.lsn() - before.lsn());
+        putVarint(out, version > 3 ? batch.slotAndFlags() : batch.slot());
+        putVarint(out, batch.baseOffset() - before.baseOffset());
+        putVarint(out, batch.count());
+        putVarint(out, batch.timestampMs() - before.timestampMs());
+        putVarint(out, batch.bytes());
+        if (batch.recordTimes().storesHighest()) {
+            putVarint(out, batch.storedRecordTime());
+        }
+    }
+
+    private static void putText(DataOutputStream out, String text) throws IOException {
+        byte[] bytes = Bytes.text(text);
+        out.writeShort(bytes.length);
+        out.write(bytes);
+    }
+}

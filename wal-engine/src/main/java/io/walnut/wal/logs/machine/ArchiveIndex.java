@@ -1,0 +1,263 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.archive.BatchSummary;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.archive.PackUsage;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.index.LogBatches;
+import io.walnut.wal.logs.index.RecordTimeSearch;
+import io.walnut.wal.logs.index.SearchKey;
+import io.walnut.wal.logs.state.DueLogs;
+import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.PackTable;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+
+/**
+ * The part of a {@link LogStateMachine} that says which records are in an object store, and which are due to go there. It never accesses the
+ * store. Thread-safe. See ADR 42.
+ */
+public final class ArchiveIndex {
+    final PackTable table = new PackTable();
+    final DueLogs due;
+    private final LogStateMachine index;
+
+    ArchiveIndex(LogStateMachine index) {
+        this.index = index;
+        this.due = new DueLogs(index.byId);
+    }
+
+    // ---- for the applying thread
+
+    Result apply(Command.Archive archive) {
+        if (!table.add(archive.pack())) {
+            return LogStateMachine.rejected(
+                    Result.Reason.MALFORMED,
+                    "the pack " + archive.pack().name() + " is barred, and may have been deleted");
+        }
+        for (Extent extent : archive.extents()) {
+            LogState log = index.byId.forChange(extent.logId());
+            if (log != null && log.accepts(extent)) {
+                long start = log.startOffset();
+                List<Extent> replaced = log.archived().overlapping(extent.fromOffset(), extent.toOffset());
+                table.addLiveBytes(extent.pack(), extent.liveLength(start));
+                index.afterRemoval(log, log.archive(extent, index::dropped));
+                replaced.forEach(old -> table.addLiveBytes(old.pack(), -old.liveLength(start)));
+            }
+        }
+        return new Result.Appends(List.of());
+    }
+
+    /** Accounts for a log that had these extents, and starts at this offset now. */
+    void trimmed(Extents before, long startOffset) {
+        for (Extent extent : before.overlapping(0, startOffset)) {
+            table.addLiveBytes(extent.pack(), extent.liveLength(startOffset) - extent.liveLength(before.startOffset()));
+        }
+    }
+
+    // ---- packs
+
+    /** Returns the packs in which some log has an extent, oldest first. Works on a loaded image even without its index files. */
+    public List<Pack> neededPacks() {
+        return table.save().packs().stream()
+                .filter(usage -> !usage.isUnused())
+                .map(PackUsage::pack)
+                .toList();
+    }
+
+    /** Returns the first of the {@link #neededPacks} with a higher id. */
+    public Optional<Pack> neededPackAfter(PackId id) {
+        return table.usedAfter(id);
+    }
+
+    /** Returns the last of the {@link #neededPacks}. */
+    public Optional<Pack> newestNeededPack() {
+        return table.newestUsed();
+    }
+
+    /** Returns a pack, unless a sweep has forgotten it. */
+    public Optional<PackUsage> pack(PackId id) {
+        return table.get(id);
+    }
+
+    /** Returns the packs that are partly dead or unused, oldest first. */
+    public List<PackUsage> packsWithDeadBytes() {
+        return table.withDeadBytes();
+    }
+
+    /** Returns whether a {@link Command.SweepPacks} with these values would change a pack or a deleted log. */
+    public boolean needsSweep(long nowMs, long delayMs) {
+        return table.needsSweep(nowMs, delayMs) || index.deletedLogs().needsSweep(nowMs, delayMs);
+    }
+
+    /** Returns the highest id that a command has used or barred. */
+    public PackId barred() {
+        return table.barred();
+    }
+
+    /** Returns whether neither this state nor any later one has the pack. */
+    public boolean mayDelete(PackId id) {
+        return table.mayDelete(id);
+    }
+
+    /** Returns the number of packs, including the unused ones that wait for their deletion. */
+    public int packCount() {
+        return table.size();
+    }
+
+    /** Returns the total size of the packs that {@link #packCount} counts. */
+    public long packBytes() {
+        return table.storedBytes();
+    }
+
+    // ---- extents
+
+    /** Returns the archived part of a log; none if the log does not exist. */
+    public Extents extents(long logId) {
+        LogState log = index.byId.get(logId);
+        return log == null ? Extents.NONE : log.archived();
+    }
+
+    /** Returns the extents in these packs, sorted by log and offset. Looks at all extents of all logs. */
+    public List<Extent> extentsIn(Set<PackId> packs) {
+        List<Extent> found = new ArrayList<>();
+        index.byId
+                .inOrder()
+                .forEachRemaining(log -> log.archived().list().stream()
+                        .filter(extent -> packs.contains(extent.pack()))
+                        .forEach(found::add));
+        return found;
+    }
+
+    /** Converts the stored time of an archived batch to the time that users see. */
+    public BatchLocation visible(BatchLocation stored) {
+        return index.rewinds().visible(stored);
+    }
+
+    /** Returns the lowest stored time that users see as this time or a later one. */
+    public long storedTime(long visibleMs) {
+        return index.storedTime(visibleMs);
+    }
+
+    /** Returns a time that no record of these batches exceeds. */
+    public long highestRecordTime(BatchSummary batches) {
+        return RecordTimeSearch.highestMs(batches, index.rewinds());
+    }
+
+    // ---- what is due
+
+    /** A log that has about this many local bytes more than its settings allow, the oldest of them at this LSN. */
+    public record Backlog(long logId, long bytes, long firstLsn) {}
+
+    /** The oldest local batches of a log, with their stored times. Its local part begins at {@code fromOffset}. */
+    public record LocalBatches(long fromOffset, List<BatchLocation> batches) {}
+
+    /** Returns the logs that have batches to archive at a time. */
+    public List<Backlog> backlogs(long nowMs) {
+        Rewinds times = index.rewinds();
+        List<Backlog> found = new ArrayList<>();
+        for (long id : due.search(nowMs, times, log -> log.archiveDueMs(times))) {
+            readIfIntact(
+                            id,
+                            log -> new Backlog(
+                                    id, dueBytes(log, nowMs), log.index().firstLsn()))
+                    .filter(backlog -> backlog.bytes > 0)
+                    .ifPresent(found::add);
+        }
+        return found;
+    }
+
+    /** Assumes that all records have the same size, because the exact figure would need every batch in each round. */
+    private long dueBytes(LogBatches log, long nowMs) {
+        LogPolicy policy = index.policy(log.info().id());
+        long from = log.index().localOffset();
+        long bytes = log.localBytes();
+        double perOffset = (double) Math.max(1, bytes) / Math.max(1, log.info().endOffset() - from);
+        double byAge = policy.keepLocalMs() > 0 ? perOffset * (log.localOffsetAt(cutoffMs(policy, nowMs)) - from) : 0;
+        double bySize = policy.keepLocalBytes() > 0 ? (double) (bytes - policy.keepLocalBytes()) : 0;
+        return (long) Math.ceil(Math.min(Math.max(byAge, bySize), perOffset * (log.stableOffset() - from)));
+    }
+
+    private long cutoffMs(LogPolicy policy, long nowMs) {
+        return policy.keepLocalMs() > 0 ? storedTime(nowMs - policy.keepLocalMs()) : Long.MIN_VALUE;
+    }
+
+    /** Returns the batches of a log that are due, up to the one that reaches a limit. Empty if none is due. */
+    public Optional<LocalBatches> dueBatches(long logId, long nowMs, long maxBytes, int maxBatches) {
+        LogPolicy policy = index.policy(logId);
+        long cutoffMs = cutoffMs(policy, nowMs);
+        return readIfIntact(logId, log -> {
+                    long excess = policy.keepLocalBytes() > 0 ? log.localBytes() - policy.keepLocalBytes() : 0;
+                    List<BatchLocation> batches = new ArrayList<>();
+                    long[] bytes = {0};
+                    log.visit(SearchKey.OFFSET, 0, batch -> {
+                        if (batch.endOffset > log.stableOffset()
+                                || (bytes[0] >= excess && batch.timestampMs >= cutoffMs)) {
+                            return false;
+                        }
+                        batches.add(batch.batch());
+                        bytes[0] += batch.bytes;
+                        return bytes[0] < maxBytes && batches.size() < maxBatches;
+                    });
+                    return new LocalBatches(log.index().localOffset(), batches);
+                })
+                .filter(found -> !found.batches.isEmpty());
+    }
+
+    /**
+     * The limits of retention, as they apply to the first extent of a log. {@link LogStateMachine#expiry} removes only whole extents, because
+     * it does not know their batches.
+     *
+     * @param cutoffMs as in {@link Command.Retain.Due}
+     * @param excessBytes how many of the extent's bytes exceed {@code maxBytes}
+     * @param hasNewestBatch whether its last batch is the newest of the log, which the limit on bytes never removes
+     */
+    public record ExpiringExtent(
+            Extent extent, long cutoffMs, long maxBytes, long excessBytes, boolean hasNewestBatch) {}
+
+    /** Returns the first extents of which retention may remove a part at a time. */
+    public List<ExpiringExtent> expiringExtents(long nowMs) {
+        List<ExpiringExtent> found = new ArrayList<>();
+        index.byId.inOrder().forEachRemaining(state -> {
+            if (!state.archived().isEmpty() && state.retentionDueMs(index.rewinds()) <= nowMs) {
+                readIfIntact(state.id, log -> expiring(log, nowMs))
+                        .flatMap(Function.identity())
+                        .ifPresent(found::add);
+            }
+        });
+        return found;
+    }
+
+    private Optional<ExpiringExtent> expiring(LogBatches log, long nowMs) {
+        long maxBytes = log.settings().maxBytes();
+        long bytes = log.archived().storedBytes() + log.stableLocalBytes();
+        long cutoffMs = LogStateMachine.cutoffMs(log.settings(), nowMs, index.rewinds());
+        return log.archived().list().stream()
+                .findFirst()
+                .map(first -> new ExpiringExtent(
+                        first,
+                        cutoffMs,
+                        maxBytes,
+                        maxBytes > 0 ? bytes - maxBytes : 0,
+                        bytes == first.batches().bytes()));
+    }
+
+    private <T> Optional<T> readIfIntact(long logId, Function<LogBatches, T> query) {
+        try {
+            return index.read(logId, query);
+        } catch (UncheckedIOException e) {
+            return Optional.empty(); // the maintenance reports the file, and the other logs go on
+        }
+    }
+}

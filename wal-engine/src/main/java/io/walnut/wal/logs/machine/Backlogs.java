@@ -1,0 +1,106 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.archive.BatchSummary;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.state.CursorState;
+import io.walnut.wal.logs.state.LogState;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.LongStream;
+
+/** Finds out how far cursors are behind the ends of their logs. Reads index files, but no records. Thread-safe. */
+public final class Backlogs {
+    private final LogStateMachine index;
+
+    /**
+     * The records of a log from an offset on, without those that were trimmed, compacted or aborted.
+     *
+     * @param oldestMs when the first of them was appended; 0 if there is none. An estimate if that record is archived
+     * @param readable false if there is none, or an open transaction keeps readers from the first one
+     */
+    public record Unread(long records, long oldestMs, boolean readable) {
+        public static final Unread NONE = new Unread(0, 0, false);
+
+        /** Returns how long the oldest record has been waiting. */
+        public long ageMs(long nowMs) {
+            return records == 0 ? 0 : Math.max(0, nowMs - oldestMs);
+        }
+    }
+
+    public Backlogs(LogStateMachine index) {
+        this.index = index;
+    }
+
+    /** Returns the ids of the logs that may have cursors. Holds no lock between two of them. */
+    public LongStream logsWithCursors() {
+        if (index.heapUsage().cursors().count() == 0) {
+            return LongStream.empty();
+        }
+        return index.byId.pages().stream()
+                .sorted()
+                .flatMap(page -> index.byId.inPage(page).stream())
+                .filter(LogState::hasExtras)
+                .mapToLong(log -> log.id);
+    }
+
+    /** Returns the cursors of a log; none if it does not exist. */
+    public Map<String, CursorState> cursors(long logId) {
+        LogState log = index.byId.get(logId);
+        return log == null ? Map.of() : log.cursors();
+    }
+
+    /** Returns the log with that id, if it exists. */
+    public Optional<LogInfo> log(long logId) {
+        return index.describe(logId);
+    }
+
+    /** Returns the backlog from an offset up to the end that {@code log} shows. */
+    public Unread from(LogInfo log, long offset) {
+        LogState state = index.byId.get(log.id());
+        if (state == null || offset >= log.endOffset()) {
+            return Unread.NONE;
+        }
+        OffsetRanges removed;
+        long first;
+        boolean readable;
+        synchronized (state) {
+            removed = state.compaction().removed();
+            first = removed.skip(Math.max(offset, state.startOffset()));
+            readable = first < state.stableOffset();
+        }
+        if (first >= log.endOffset()) {
+            return Unread.NONE;
+        }
+        long records =
+                log.endOffset() - first - removed.within(first, log.endOffset()).offsets();
+        return new Unread(records, appendedMs(log, first), readable);
+    }
+
+    private long appendedMs(LogInfo log, long offset) {
+        try {
+            List<BatchLocation> batches = index.locate(log.id(), offset, 1);
+            // Afterwards, because the batch may be archived at any moment.
+            List<Extent> archived = index.archive().extents(log.id()).from(offset);
+            if (!archived.isEmpty()) {
+                return estimateMs(archived.getFirst().batches(), offset);
+            }
+            return batches.isEmpty() ? log.lastAppendMs() : batches.getFirst().timestampMs();
+        } catch (UncheckedIOException e) {
+            // The maintenance reports the file. Until it is repaired, a lag that is too high is better than a hidden
+            // one.
+            return log.createdMs();
+        }
+    }
+
+    /** The exact time is in the object store, which may be slow or down. This assumes a steady rate of appends instead. */
+    private long estimateMs(BatchSummary batches, long offset) {
+        double share = (double) Math.max(0, offset - batches.fromOffset())
+                / Math.max(1, batches.toOffset() - 1 - batches.fromOffset());
+        return index.rewinds().visible(batches.firstMs() + Math.round(share * (batches.lastMs() - batches.firstMs())));
+    }
+}

@@ -1,0 +1,113 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.CursorMove;
+import io.walnut.wal.logs.command.Command.Lease;
+import io.walnut.wal.logs.state.CursorState;
+import io.walnut.wal.logs.state.Cursors;
+import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.LogsById;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Moves and leases the cursors of logs. Used by the applying thread. */
+final class CursorCommands {
+    private final LogsById byId;
+
+    CursorCommands(LogsById byId) {
+        this.byId = byId;
+    }
+
+    /** Moves all of these cursors, or returns why none was moved. */
+    @Nullable
+    Result move(List<CursorMove> moves, long timestampMs) {
+        var seen = new HashSet<String>();
+        var added = new HashMap<Long, Integer>();
+        for (CursorMove move : moves) {
+            Result refused = seen.add(move.logId() + "/" + move.cursor())
+                    ? refuse(move, added, timestampMs)
+                    : LogStateMachine.rejected(Reason.MALFORMED, "cursor '" + move.cursor() + "' occurs twice");
+            if (refused != null) {
+                return refused;
+            }
+        }
+        for (CursorMove move : moves) {
+            Objects.requireNonNull(byId.forChange(move.logId())).withCursors(cursors -> {
+                cursors.move(move, timestampMs);
+                return null;
+            });
+        }
+        return null;
+    }
+
+    private @Nullable Result refuse(CursorMove move, Map<Long, Integer> added, long timestampMs) {
+        LogState log = byId.forChange(move.logId());
+        boolean adds = log != null
+                && move.offset() != Command.NO_CURSOR
+                && !log.withCursors(cursors -> cursors.all().containsKey(move.cursor()));
+        int others = (adds ? added.merge(move.logId(), 1, Integer::sum) : 0) - 1;
+        Result refused = refuse(move.logId(), log, move.cursor(), others);
+        if (refused != null || log == null) {
+            return refused;
+        }
+        if (move.offset() > log.info().endOffset()) {
+            return LogStateMachine.beyondEnd(
+                    "cannot set cursor '" + move.cursor() + "' of log '" + log.name() + "' to " + move.offset(), log);
+        }
+        return refusal(log, log.withCursors(cursors -> cursors.check(move, timestampMs)));
+    }
+
+    /** Returns why a log cannot have this cursor, or null if it can. */
+    private static @Nullable Result refuse(long logId, @Nullable LogState log, String cursor, int others) {
+        Optional<String> problem = LogName.problem(cursor);
+        if (log == null) {
+            return LogStateMachine.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
+        }
+        if (problem.isPresent()) {
+            return LogStateMachine.rejected(Reason.INVALID_NAME, "cursor: " + problem.get());
+        }
+        return log.withCursors(cursors -> cursors.hasRoomFor(cursor, others)) ? null : tooMany(log);
+    }
+
+    static Result tooMany(LogState log) {
+        return LogStateMachine.rejected(
+                Reason.TOO_MANY_CURSORS,
+                "log '" + log.name() + "' has " + Cursors.MAX
+                        + " cursors, which is the maximum; remove those that are no longer used",
+                log,
+                0);
+    }
+
+    private static @Nullable Result refusal(LogState log, Cursors.@Nullable Refusal refusal) {
+        return refusal == null
+                ? null
+                : LogStateMachine.rejected(
+                        refusal.reason(), "log '" + log.name() + "': " + refusal.message(), log, refusal.expected());
+    }
+
+    /**
+     * Leases go by the timestamp of their command, not by the highest one so far. That one stands still after a leader whose clock
+     * was ahead, and no lease would expire.
+     */
+    Result lease(long lsn, Lease lease) {
+        long timestampMs = lease.timestampMs();
+        LogState log = byId.forChange(lease.logId());
+        Result refused = refuse(lease.logId(), log, lease.cursor(), 0);
+        if (refused == null && log != null) {
+            refused = refusal(log, log.withCursors(cursors -> cursors.check(lease, timestampMs)));
+        }
+        if (refused != null || log == null) {
+            return Objects.requireNonNull(refused);
+        }
+        CursorState cursor = log.withCursors(cursors -> cursors.lease(lsn, lease, timestampMs));
+        return new Result.Leased(cursor.leaseEpoch(), cursor.leaseExpiresMs(), cursor.offset());
+    }
+}

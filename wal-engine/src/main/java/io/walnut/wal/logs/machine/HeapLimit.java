@@ -1,0 +1,260 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.HeapUsage;
+import io.walnut.wal.logs.HeapUsage.Kind;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.state.CursorState;
+import io.walnut.wal.logs.state.HeapMeter;
+import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.ProducerState;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides whether the heap has room for what a command would add to the index. The decision is made before the command is
+ * written, because replicas may have different heaps and must still apply every command alike. Any thread may ask.
+ *
+ * <pre>
+ *  share of the limit   effect
+ *    80 %               the heap is nearly full
+ *   100 %               no new items of the kinds that take at least a twentieth of the limit
+ *   120 %               no new items at all, and existing ones may not grow
+ * </pre>
+ *
+ * The step between the last two keeps a cluster usable: one that is full of logs still accepts the producer of a restarted service.
+ * Commands that free memory or change no size are always accepted.
+ *
+ * @param bytes the heap that the index may take
+ */
+public record HeapLimit(long bytes) {
+    private static final int MANY_RANGES = 1000;
+
+    /** Returns whether an operator should act before commands are refused. */
+    public boolean isNearlyReached(HeapUsage usage) {
+        return usage.bytes() >= bytes - bytes / 5;
+    }
+
+    /** Returns whether the limit is near, and moving the batches out of the heap would help. */
+    public boolean isStrainedByBatches(HeapUsage usage) {
+        return isNearlyReached(usage) && usage.batches().bytes() >= bytes / 16;
+    }
+
+    /** Returns the kind of state for which there is no room, or empty if the command may be written. */
+    public Optional<Kind> refuses(LogStateMachine index, Command command) {
+        HeapUsage usage = index.heapUsage().plusLogBytes(seriesBytes(index, command));
+        return usage.bytes() < bytes
+                ? Optional.empty()
+                : Optional.ofNullable(new Check(index, usage, bytes).refuses(command));
+    }
+
+    /**
+     * Returns the heap that a command for a series would add, or 0 for any other command. That can be tens of megabytes, so such a
+     * command is judged by the usage that it would lead to.
+     */
+    public static long seriesBytes(LogStateMachine index, Command command) {
+        return switch (command) {
+            case Command.CreateSeries create -> HeapMeter.seriesBytes(create.name(), create.count());
+            case Command.GrowSeries(long _, LogSeries series, int newCount) ->
+                HeapMeter.seriesBytes(series.name(), newCount - series.count());
+            case Command.ConfigureSeries(LogSeries series, var _, var _) ->
+                HeapMeter.extrasBytes(IntStream.range(0, Math.max(1, series.count()))
+                        .mapToObj(number -> index.log(series.logName(number)))
+                        .takeWhile(Objects::nonNull)
+                        .filter(log -> log != null && !log.hasExtras())
+                        .count());
+            default -> 0;
+        };
+    }
+
+    /** Returns the kind of state for which there is no room, or empty if the batch may be written. */
+    public Optional<Kind> refuses(LogStateMachine index, AppendItem item) {
+        HeapUsage usage = index.heapUsage();
+        return usage.bytes() < bytes
+                ? Optional.empty()
+                : Optional.ofNullable(new Check(index, usage, bytes).append(item));
+    }
+
+    /** The limit is reached. The methods return the kind that is refused, or null. Commands for missing logs pass, and get their usual error. */
+    private record Check(LogStateMachine index, HeapUsage usage, long limitBytes) {
+        @Nullable
+        Kind refuses(Command command) {
+            return switch (command) {
+                case Command.Create create -> create(create.name());
+                case Command.Configure configure when configure.create() -> create(configure.name());
+                case Command.Configure configure -> addExtras(index.log(configure.name()));
+                case Command.CreateSeries create -> create(create.name() + "/0");
+                case Command.GrowSeries _ -> add(Kind.LOGS);
+                case Command.ConfigureSeries configure -> configure(configure);
+                case Command.InitTransactions init ->
+                    index.transaction(init.id()).isPresent() ? null : add(Kind.TRANSACTIONS);
+                case Command.JoinTransaction join ->
+                    join.logIds().stream().anyMatch(this::isFullOfAborts)
+                            ? Kind.COMPACTED_RANGES
+                            : grow(Kind.TRANSACTIONS);
+                case Command.Alter alter -> addExtras(index.log(alter.name()));
+                case Command.Fence fence -> addExtras(index.log(fence.name()));
+                case Command.Append append -> first(append.items(), this::append);
+                case Command.Transaction transaction -> {
+                    Kind refused = first(transaction.items(), this::append);
+                    yield refused != null
+                            ? refused
+                            : first(
+                                    transaction.moves(),
+                                    move -> move(index.byId.get(move.logId()), move.cursor(), move.offset()));
+                }
+                case Command.CommitCursor commit -> move(index.log(commit.name()), commit.cursor(), commit.offset());
+                case Command.Lease lease -> lease(lease);
+                case Command.OpenProducer open -> open.remove() ? null : useProducer(open.logId(), open.producerId());
+                case Command.ResolveProducer resolve -> resolve(resolve);
+                case Command.SkipOffsets skip ->
+                    skip.toOffset() > skip.fromOffset()
+                            ? add(Kind.COMPACTED_RANGES)
+                            : addExtras(index.byId.get(skip.logId()));
+                case Command.Compact compact -> compact(compact);
+                case Command.Seal _,
+                        Command.Trim _,
+                        Command.Delete _,
+                        Command.DeleteSeries _,
+                        Command.EndTransaction _,
+                        Command.ExpireTransactions _,
+                        Command.Expire _,
+                        Command.Retain _,
+                        Command.ForgetProducers _,
+                        Command.Rewind _,
+                        Command.Archive _,
+                        Command.SweepPacks _,
+                        Command.AdoptPacks _,
+                        Command.ForgetDeletedLogs _,
+                        Command.Upgrade _ -> null;
+            };
+        }
+
+        private static <T> @Nullable Kind first(List<T> parts, Function<T, @Nullable Kind> check) {
+            return parts.stream()
+                    .map(check)
+                    .filter(Objects::nonNull)
+                    .findFirst()
+                    .orElse(null);
+        }
+
+        private @Nullable Kind add(Kind kind) {
+            return usage.of(kind).bytes() >= limitBytes / 20 ? kind : grow(kind);
+        }
+
+        private @Nullable Kind grow(Kind kind) {
+            return usage.bytes() - limitBytes >= limitBytes / 5 ? kind : null;
+        }
+
+        /** An abort cannot be refused, so its ranges would otherwise grow until nothing else in the cluster may. */
+        private boolean isFullOfAborts(long logId) {
+            LogState log = index.byId.get(logId);
+            return log != null
+                    && !log.policy().compactByKey()
+                    && log.compaction().removed().size() >= MANY_RANGES
+                    && add(Kind.COMPACTED_RANGES) != null;
+        }
+
+        private @Nullable Kind create(String name) {
+            return index.log(name) == null ? add(Kind.LOGS) : null;
+        }
+
+        private @Nullable Kind configure(Command.ConfigureSeries configure) {
+            LogState first = index.log(configure.series().logName(0));
+            String attributes = configure.attributes();
+            boolean longer = first != null
+                    && attributes != null
+                    && attributes.length() > first.attributes().length();
+            return longer || seriesBytes(index, configure) > 0 ? grow(Kind.LOGS) : null;
+        }
+
+        private @Nullable Kind addExtras(@Nullable LogState log) {
+            return log == null || log.hasExtras() ? null : grow(Kind.LOGS);
+        }
+
+        @Nullable
+        Kind append(AppendItem item) {
+            LogState log = index.byId.get(item.logId());
+            if (log == null) {
+                return null;
+            }
+            // A later batch of an unknown producer is refused by the log, unless the first one is still on its way.
+            if (item.producerId() != 0 && (item.sequence() == 0 || grow(Kind.PRODUCERS) != null)) {
+                int window = window(log, item.producerId());
+                Kind refused =
+                        window < 0 ? add(Kind.PRODUCERS) : window < ProducerState.WINDOW ? grow(Kind.PRODUCERS) : null;
+                if (refused != null) {
+                    return refused;
+                }
+            }
+            if (item.transactional() && grow(Kind.TRANSACTIONS) != null) {
+                return Kind.TRANSACTIONS;
+            }
+            if (index.version() < StateVersion.INDEX_FILES && grow(Kind.BATCHES) != null) {
+                return Kind.BATCHES; // they cannot leave the heap yet
+            }
+            return item.writerEpoch() == Command.NO_EPOCH ? null : addExtras(log);
+        }
+
+        /** Returns the number of batches that are remembered of a producer, or -1 if it is unknown. */
+        private static int window(LogState log, long producerId) {
+            return log.readProducers(producers -> {
+                ProducerState producer = producers.get(producerId);
+                return producer == null ? -1 : producer.window.size();
+            });
+        }
+
+        private @Nullable Kind useProducer(long logId, long producerId) {
+            LogState log = index.byId.get(logId);
+            return log == null || window(log, producerId) >= 0 ? null : add(Kind.PRODUCERS);
+        }
+
+        /** A client must be able to settle an unknown outcome, so this counts as the growth of an existing producer. */
+        private @Nullable Kind resolve(Command.ResolveProducer resolve) {
+            return useProducer(resolve.logId(), resolve.producerId()) == null ? null : grow(Kind.PRODUCERS);
+        }
+
+        private @Nullable Kind move(@Nullable LogState log, String cursor, long offset) {
+            return log == null || offset == Command.NO_CURSOR || cursor(log, cursor) != null ? null : add(Kind.CURSORS);
+        }
+
+        private @Nullable Kind lease(Command.Lease lease) {
+            LogState log = index.byId.get(lease.logId());
+            if (log == null) {
+                return null;
+            }
+            CursorState cursor = cursor(log, lease.cursor());
+            if (cursor == null) {
+                return add(Kind.CURSORS);
+            }
+            return lease.durationMs() > 0
+                            && lease.owner().length() > cursor.owner().length()
+                    ? grow(Kind.CURSORS)
+                    : null;
+        }
+
+        private static @Nullable CursorState cursor(LogState log, String name) {
+            return log.hasExtras()
+                    ? log.<@Nullable CursorState>withCursors(
+                            cursors -> cursors.all().get(name))
+                    : null;
+        }
+
+        /** A compaction that joins as many ranges as it adds is always accepted. */
+        private @Nullable Kind compact(Command.Compact compact) {
+            LogState log = index.byId.get(compact.logId());
+            if (log == null || add(Kind.COMPACTED_RANGES) == null) {
+                return null;
+            }
+            OffsetRanges old = log.compaction().removed();
+            return old.union(compact.compaction().removed()).size() > old.size() ? Kind.COMPACTED_RANGES : null;
+        }
+    }
+}

@@ -1,0 +1,173 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.Bytes;
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.AppendOutcome;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.FirstAppend;
+import io.walnut.wal.logs.command.KeyChecks;
+import io.walnut.wal.logs.command.KeyHash;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.state.LogState;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Recognises repeated idempotency keys. The first appends of all logs are numbered, and the newest ones are in the heap. The leader copies
+ * them to an internal log, where the number of each is its offset. An append leaves the heap only after that, so a key in use is always
+ * in one of the two places. Thread-safe.
+ */
+final class IdempotencyKeys {
+
+    /** Each takes about 130 bytes. One atomic append may exceed the limit by the number of its batches. */
+    static final int MAX_IN_HEAP = 1 << 15;
+    /** The appends are copied when this many wait. */
+    static final int MIN_TO_STORE = 1 << 11;
+
+    static final long DEFAULT_WINDOW_MS = Duration.ofHours(24).toMillis();
+
+    private static final int WINDOW_CLASSES = 63;
+
+    private final LogStateMachine index;
+    private final Deque<FirstAppend> recent = new ArrayDeque<>();
+    private final Map<KeyHash, FirstAppend> byId = new HashMap<>();
+    /** For each n, when the last key expires whose window, rounded up to a power of two, is 2^n ms. */
+    private final long[] lastExpiryMs = new long[WINDOW_CLASSES];
+    /** The number of the oldest append in the heap. */
+    private long firstNumber;
+    /** 0 until the internal log is needed. */
+    private volatile long logId;
+
+    IdempotencyKeys(LogStateMachine index) {
+        this.index = index;
+    }
+
+    long logId() {
+        return logId;
+    }
+
+    private long storedEnd() {
+        return logId == 0 ? 0 : index.describe(logId).orElseThrow().endOffset();
+    }
+
+    /** Returns the outcome of a batch that is a repeat or is refused, or null if it may be appended. */
+    synchronized @Nullable AppendOutcome check(LogState log, int count, KeyChecks.Idempotency key, long nowMs) {
+        FirstAppend first = byId.get(key.id());
+        if (first == null) {
+            if (key.storedEnd() < firstNumber) {
+                return log.notAppended(
+                        Reason.STALE_LOOKUP, "too many idempotency keys were used while this one was looked up", 0);
+            }
+            first = key.earlier();
+        }
+        if (first != null && isInUse(first, nowMs)) {
+            return first.contentHash() == key.contentHash()
+                    ? new Result.Appended(first.firstOffset(), first.firstOffset() + count, first.timestampMs(), true)
+                    : log.notAppended(
+                            Reason.IDEMPOTENCY_CONFLICT,
+                            "in log '" + log.name() + "', this idempotency key was used for other records, at offset "
+                                    + first.firstOffset(),
+                            first.firstOffset());
+        }
+        return firstNumber + recent.size() - storedEnd() < MAX_IN_HEAP
+                ? null
+                : log.notAppended(
+                        Reason.TOO_MANY_KEYS,
+                        MAX_IN_HEAP + " idempotency keys are waiting to be stored, which is the maximum",
+                        0);
+    }
+
+    /** Compares visible times, so that a clock that was ahead for a while does not end the window. */
+    private boolean isInUse(FirstAppend first, long nowMs) {
+        Rewinds times = index.rewinds();
+        return times.visible(nowMs) - times.visible(first.timestampMs()) < first.expiresMs() - first.timestampMs();
+    }
+
+    /** Makes the retention of the internal log follow a rewind, after which stored times no longer say how old a key is. */
+    synchronized void rewind(Rewinds.Step step) {
+        Arrays.setAll(
+                lastExpiryMs, n -> lastExpiryMs[n] == 0 ? 0 : Compaction.after(lastExpiryMs[n], step.distanceMs()));
+    }
+
+    /** Records a batch that has just been appended. */
+    void appended(LogState log, AppendItem item, Result.Appended outcome) {
+        KeyChecks.Idempotency key = item.keys().idempotency();
+        if (key != null) {
+            long windowMs = log.policy().idempotencyWindowMs();
+            remember(key, outcome, windowMs == 0 ? DEFAULT_WINDOW_MS : Math.min(windowMs, 1L << (WINDOW_CLASSES - 1)));
+        } else if (log.id == logId) {
+            log.alter(new LogSettings(longestWindowMs(outcome.timestampMs()), 0, 0, 0));
+        }
+    }
+
+    private synchronized void remember(KeyChecks.Idempotency key, Result.Appended outcome, long windowMs) {
+        long expiresMs = Compaction.after(outcome.timestampMs(), windowMs);
+        int windowClass = Long.SIZE - Long.numberOfLeadingZeros(windowMs - 1);
+        lastExpiryMs[windowClass] = Math.max(lastExpiryMs[windowClass], expiresMs);
+        add(new FirstAppend(key.id(), key.contentHash(), outcome.firstOffset(), outcome.timestampMs(), expiresMs));
+        for (long stored = storedEnd(); recent.size() > MAX_IN_HEAP && firstNumber < stored; firstNumber++) {
+            FirstAppend oldest = recent.removeFirst();
+            byId.remove(oldest.id(), oldest);
+        }
+        if (logId == 0 && recent.size() >= MIN_TO_STORE) {
+            logId = index.createInternalLog(LogName.IDEMPOTENCY_KEYS);
+        }
+    }
+
+    private void add(FirstAppend first) {
+        recent.addLast(first);
+        byId.put(first.id(), first);
+    }
+
+    /** Returns a time that covers the window of every key in use. */
+    private synchronized long longestWindowMs(long nowMs) {
+        int windowClass = WINDOW_CLASSES - 1;
+        while (windowClass > 0 && lastExpiryMs[windowClass] <= nowMs) {
+            windowClass--;
+        }
+        return 1L << windowClass;
+    }
+
+    /** See {@link LogStateMachine#firstAppendsToStore}. */
+    synchronized List<FirstAppend> toStore(long storedEnd, int limit) {
+        long skipped = storedEnd - firstNumber;
+        return skipped < 0 || recent.size() - skipped < MIN_TO_STORE
+                ? List.of()
+                : recent.stream().skip(skipped).limit(limit).toList();
+    }
+
+    synchronized boolean isUnused() {
+        return recent.isEmpty();
+    }
+
+    synchronized int imageBytes() {
+        return (2 + WINDOW_CLASSES) * Long.BYTES + 4 + recent.size() * FirstAppend.BYTES;
+    }
+
+    synchronized void writeTo(ByteBuffer target) {
+        target.putLong(logId).putLong(firstNumber);
+        Arrays.stream(lastExpiryMs).forEach(target::putLong);
+        target.putInt(recent.size());
+        recent.forEach(first -> first.writeFields(first.id().writeTo(target)));
+    }
+
+    synchronized void restore(Bytes source) {
+        logId = source.i64();
+        firstNumber = source.i64();
+        Arrays.setAll(lastExpiryMs, _ -> source.i64());
+        for (int left = source.i32(); left > 0; left--) {
+            add(FirstAppend.readFields(new KeyHash(source.i64(), source.i64()), source));
+        }
+    }
+}

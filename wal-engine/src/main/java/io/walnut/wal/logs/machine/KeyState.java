@@ -1,0 +1,79 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.Bytes;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.AppendOutcome;
+import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.KeyChecks;
+import io.walnut.wal.logs.state.LogState;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** The part of the state that decides about the {@link KeyChecks} of batches. Its size is bounded. Used by the applying thread. */
+final class KeyState {
+    final RecentKeyWrites writes = new RecentKeyWrites();
+    final IdempotencyKeys idempotency;
+    private final LogStateMachine index;
+
+    KeyState(LogStateMachine index) {
+        this.index = index;
+        idempotency = new IdempotencyKeys(index);
+    }
+
+    /**
+     * Returns the outcome of a batch that is not appended because of its keys, and otherwise null. A retry of a producer is recognised
+     * first, and then a repeated idempotency key, because the first append may itself have made a condition false.
+     */
+    @Nullable
+    AppendOutcome check(LogState log, AppendItem item, long nowMs) {
+        KeyChecks.Idempotency key = item.keys().idempotency();
+        KeyChecks.Condition condition = item.keys().condition();
+        if (key == null && condition == null) {
+            return null;
+        }
+        AppendOutcome other = log.check(item, index.version());
+        if (other instanceof Result.Appended) {
+            return null;
+        }
+        AppendOutcome outcome = key == null ? null : idempotency.check(log, item.count(), key, nowMs);
+        return outcome != null || other != null || condition == null ? outcome : writes.check(log, condition);
+    }
+
+    void appended(LogState log, AppendItem item, Result.Appended outcome) {
+        writes.appended(log, item);
+        idempotency.appended(log, item, outcome);
+    }
+
+    /** Writes are recorded only while their log is compacted. */
+    void configured(Map<LogPolicy.Setting, Long> changes) {
+        if (changes.containsKey(LogPolicy.Setting.COMPACT_BY_KEY)) {
+            writes.forget();
+        }
+    }
+
+    /** Returns this part of an image, which is empty if no batch has had checks. */
+    byte[] encode() {
+        if (writes.count() == 0 && idempotency.isUnused()) {
+            return new byte[0];
+        }
+        byte[] image = new byte[writes.imageBytes() + idempotency.imageBytes()];
+        ByteBuffer target = ByteBuffer.wrap(image).order(ByteOrder.LITTLE_ENDIAN);
+        writes.writeTo(target);
+        idempotency.writeTo(target);
+        return image;
+    }
+
+    void restore(byte[] image) throws MalformedException {
+        if (image.length > 0) {
+            KeyState _ = Bytes.decode("image: keys", ByteBuffer.wrap(image), source -> {
+                writes.restore(source);
+                idempotency.restore(source);
+                return this;
+            });
+        }
+    }
+}

@@ -1,0 +1,1180 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.HeapUsage;
+import io.walnut.wal.logs.LogDetails;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.NewerCommandException;
+import io.walnut.wal.logs.OpenTransaction;
+import io.walnut.wal.logs.ProducerPosition;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.Result.Rejection;
+import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.UnsupportedCommandException;
+import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.Alter;
+import io.walnut.wal.logs.command.Command.Append;
+import io.walnut.wal.logs.command.Command.CommitCursor;
+import io.walnut.wal.logs.command.Command.Compact;
+import io.walnut.wal.logs.command.Command.Configure;
+import io.walnut.wal.logs.command.Command.Create;
+import io.walnut.wal.logs.command.Command.Delete;
+import io.walnut.wal.logs.command.Command.Expire;
+import io.walnut.wal.logs.command.Command.Fence;
+import io.walnut.wal.logs.command.Command.Lease;
+import io.walnut.wal.logs.command.Command.OpenProducer;
+import io.walnut.wal.logs.command.Command.ResolveProducer;
+import io.walnut.wal.logs.command.Command.Retain;
+import io.walnut.wal.logs.command.Command.Rewind;
+import io.walnut.wal.logs.command.Command.Seal;
+import io.walnut.wal.logs.command.Command.Transaction;
+import io.walnut.wal.logs.command.Command.Trim;
+import io.walnut.wal.logs.command.Command.Upgrade;
+import io.walnut.wal.logs.command.FirstAppend;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.image.Image;
+import io.walnut.wal.logs.image.ImageCapture;
+import io.walnut.wal.logs.image.ImageReader;
+import io.walnut.wal.logs.image.Images;
+import io.walnut.wal.logs.image.LogIds;
+import io.walnut.wal.logs.index.Chunk;
+import io.walnut.wal.logs.index.FiledBatches;
+import io.walnut.wal.logs.index.IndexFiles;
+import io.walnut.wal.logs.index.LogBatches;
+import io.walnut.wal.logs.index.RecordTimeSearch;
+import io.walnut.wal.logs.index.SearchKey;
+import io.walnut.wal.logs.state.CursorState;
+import io.walnut.wal.logs.state.DueLogs;
+import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.LogsById;
+import io.walnut.wal.logs.state.LogsByName;
+import io.walnut.wal.logs.state.NeededLsns;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Queue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.LongFunction;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The index of all named logs: their state, and the locations of their batches in the WAL. One thread applies commands, which
+ * does no I/O; any thread may read at the same time.
+ *
+ * <p>By itself, the index keeps everything in the heap. With an {@link IndexMaintenance}, and from {@link StateVersion#INDEX_FILES} on, all
+ * but the newest batches are in files. The methods that look at batches may then read files, and throw {@link
+ * java.io.UncheckedIOException} if that fails.
+ */
+public final class LogStateMachine implements LogSeries.Logs {
+    /** The result of {@link #neededLsn} if no log has records. */
+    public static final long NEEDS_NONE = LogState.NEEDS_NONE;
+
+    private final LogsByName byName = new LogsByName();
+    final Images images = new Images();
+    final LogsById byId = new LogsById(images);
+    private final NeededLsns needed = new NeededLsns();
+    private final CursorCommands cursors = new CursorCommands(byId);
+    private final AtomicLong batchesInHeap = new AtomicLong();
+    final TransactionTable transactions = new TransactionTable(this);
+    private final KeyState keys = new KeyState(this);
+    private final BatchCommands batches = new BatchCommands(this, needed, cursors, transactions, keys, batchesInHeap);
+    private final RecentCreations creations = new RecentCreations();
+    private final SeriesCommands series = new SeriesCommands(this);
+    private final DueLogs retention = new DueLogs(byId);
+    private final DueLogs compactions = new DueLogs(byId);
+    private final ArchiveIndex archive = new ArchiveIndex(this);
+    private final DeletedLogs deleted = new DeletedLogs(this);
+    private final List<Listener> listeners = new CopyOnWriteArrayList<>();
+
+    /** The logs with pending removals, each once. Includes deleted ones. */
+    final Queue<LogState> withRemovals = new LinkedBlockingQueue<>();
+
+    /** Replaced under the monitor of this object, so that a capture has either the new files, or preserves what moves to them. */
+    private volatile IndexFiles files = new IndexFiles(null, List.of(), 0);
+
+    private volatile long heapLimit = Long.MAX_VALUE;
+    private volatile Runnable wakeMaintenance = () -> {};
+    private volatile long nextLsn; // all commands below it have been applied completely
+    private volatile long begunLsn = -1; // of the last command that may have had an effect
+    private long nextLogId = 1; // used only by the applying thread
+    private volatile long lastTimestampMs; // as stored; see Rewinds
+    private volatile Rewinds rewinds = Rewinds.NONE;
+    private volatile int version = 1;
+    private volatile long catalogVersion;
+    private boolean lacksLayers; // from the loading of an image with layers until the maintenance is attached
+
+    /** If the time of the logs is ahead by less than this, it is not rewound, but stands still until the clock has caught up. */
+    private static final long AHEAD_MS = 60_000;
+
+    /** Is told of changes. Its methods must return quickly, and must not call the index. */
+    public interface Listener {
+        /** Called by the applying thread after a command that may have changed, created or deleted this log. */
+        default void changed(long logId) {}
+
+        /**
+         * Called from any thread, soon after a batch has been removed by a trim, a compaction or the deletion of its log. This is
+         * only a hint: around a restart or a read error, a call may be lost or repeated.
+         */
+        default void removed(long lsn, int bytes) {}
+
+        /** Called by the owner of the index after it has replaced it with one that was loaded from an image. */
+        default void replaced() {}
+    }
+
+    public void addListener(Listener listener) {
+        listeners.add(listener);
+    }
+
+    public void removeListener(Listener listener) {
+        listeners.remove(listener);
+    }
+
+    /**
+     * Applies the command at {@code lsn}. This is deterministic: if a command is wrong, its result says so.
+     *
+     * @throws UnsupportedCommandException if the command needs a later release
+     */
+    public Result apply(long lsn, ByteBuffer command) {
+        begunLsn = lsn;
+        Result result = execute(lsn, command);
+        nextLsn = lsn + 1;
+        updateCatalogVersion();
+        for (LogState log : byId.changed) {
+            reschedule(log);
+            for (Listener listener : listeners) {
+                listener.changed(log.id);
+            }
+        }
+        byId.changed.clear();
+        if (version >= StateVersion.INDEX_FILES && batchesInHeap.get() >= heapLimit) {
+            wakeMaintenance.run();
+        }
+        return result;
+    }
+
+    private void updateCatalogVersion() {
+        long created = nextLogId - 1;
+        catalogVersion = created + (created - size());
+    }
+
+    private void reschedule(LogState log) {
+        if (log.hasExtras()) { // otherwise it has no settings
+            retention.changed(log.id);
+            compactions.changed(log.id);
+            archive.due.changed(log.id);
+        }
+    }
+
+    private Result execute(long lsn, ByteBuffer command) {
+        try {
+            Command decoded = Command.decode(command);
+            if (decoded.stateVersion() > version) { // the image could not hold its effects
+                throw new MalformedException("the command needs version " + decoded.stateVersion() + " of the state");
+            }
+            Result result = switch (decoded) {
+                case Create(long timestampMs, String name, LogSettings settings) ->
+                    create(timestampMs, name, 0, log -> log.alter(settings));
+                case Seal(String name, long logId) ->
+                    withLog(name, logId, log -> {
+                        log.seal();
+                        return done(log);
+                    });
+                case Trim(String name, long logId, long beforeOffset) ->
+                    withLog(name, logId, log -> trim(log, beforeOffset));
+                case Delete(String name, long logId) -> withLog(name, logId, this::delete);
+                case Alter(String name, long logId, LogSettings settings) ->
+                    withLog(name, logId, log -> {
+                        log.alter(settings);
+                        return done(log);
+                    });
+                case Fence(String name, long logId, long epoch) -> withLog(name, logId, log -> fence(log, epoch));
+                case CommitCursor commit ->
+                    withLog(commit.name(), commit.logId(), log -> commit(log, commit.cursor(), commit.offset()));
+                case Append append -> batches.append(lsn, append, advanceTime(append.timestampMs()));
+                case Upgrade(long to) -> upgrade(to);
+                case Transaction transaction ->
+                    batches.transaction(lsn, transaction, advanceTime(transaction.timestampMs()));
+                case OpenProducer open -> batches.open(open);
+                case ResolveProducer resolve -> batches.resolve(resolve);
+                case Lease lease -> cursors.lease(lsn, lease);
+                case Configure configure -> configure(configure);
+                case Command.CreateSeries create -> series.create(create);
+                case Command.GrowSeries grow -> series.grow(grow);
+                case Command.ConfigureSeries configure -> {
+                    keys.configured(configure.changes());
+                    yield series.configure(configure);
+                }
+                case Command.DeleteSeries delete -> series.delete(delete.series());
+                case Command.InitTransactions init -> transactions.init(init, advanceTime(init.timestampMs()));
+                case Command.JoinTransaction join -> transactions.join(join, advanceTime(join.timestampMs()));
+                case Command.EndTransaction end -> transactions.end(end, advanceTime(end.timestampMs()));
+                case Command.ExpireTransactions expire ->
+                    transactions.expire(expire, advanceTime(expire.timestampMs()));
+                case Command.Archive added -> archive.apply(added);
+                case Command.SweepPacks sweep -> {
+                    archive.table.sweep(sweep);
+                    deleted.sweep(sweep.timestampMs(), sweep.delayMs());
+                    yield new Result.Appends(List.of());
+                }
+                case Command.ForgetDeletedLogs _ -> deleted.forgetAll();
+                case Command.SkipOffsets skip -> skip(skip);
+                case Command.AdoptPacks(String history) -> {
+                    archive.table.adopt(history);
+                    yield new Result.Appends(List.of());
+                }
+                case Expire expire -> expire(expire);
+                case Retain retain -> retain(retain);
+                case Compact compact -> compact(compact.logId(), compact);
+                case Rewind(long timestampMs) -> rewind(timestampMs);
+                case Command.ForgetProducers(long timestampMs, long idleMs, List<Long> logIds) -> {
+                    long nowMs = advanceTime(timestampMs); // first, because it may undo a rewind
+                    yield batches.forgetIdle(logIds, storedTime(timestampMs - idleMs), nowMs);
+                }
+            };
+            return rewinds.visible(result);
+        } catch (NewerCommandException e) {
+            throw new UnsupportedCommandException(lsn, String.valueOf(e.getMessage()));
+        } catch (MalformedException e) {
+            return rejected(Reason.MALFORMED, String.valueOf(e.getMessage()));
+        } finally {
+            byId.heap.settle();
+        }
+    }
+
+    private Result skip(Command.SkipOffsets skip) {
+        LogState log = byId.forChange(skip.logId());
+        if (log == null) {
+            return rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + skip.logId());
+        }
+        if (skip.toOffset() < skip.fromOffset()
+                || skip.toOffset() > Command.SkipOffsets.MAX_OFFSET
+                || skip.newEpoch() < 0) {
+            return rejected(Reason.MALFORMED, "cannot apply " + skip);
+        }
+        Result.NotAppended refused = log.skip(skip);
+        return refused == null ? done(log) : new Result.Rejected(refused.rejection());
+    }
+
+    private Result upgrade(long to) throws MalformedException {
+        if (to < 1 || to > StateVersion.latest()) {
+            String problem =
+                    "upgrade to version " + to + " of the state, this program supports " + StateVersion.latest();
+            throw to < 1 ? new MalformedException(problem) : new NewerCommandException(problem);
+        }
+        if (version == 1 && to > 1) {
+            byId.changeAll(LogState::upgrade);
+        }
+        version = Math.max(version, (int) to);
+        return new Result.Appends(List.of());
+    }
+
+    /** Returns the version of the state, which says which commands may be used. */
+    public int version() {
+        return version;
+    }
+
+    private Result create(long timestampMs, String name, long requestId, Consumer<LogState> setUp) {
+        Optional<String> problem = LogName.problem(name);
+        if (problem.isPresent()) {
+            return rejected(Reason.INVALID_NAME, problem.get());
+        }
+        LogState existing = byName.get(name);
+        if (existing != null) {
+            return exists(existing);
+        }
+        LogState log = newLog(name, timestampMs);
+        setUp.accept(log);
+        creations.add(log.id, requestId);
+        publish(log);
+        return done(log);
+    }
+
+    /** Returns the id of the request that created a log, or 0 if it had none. Empty unless the log was created recently, and on its own. */
+    public OptionalLong creationRequest(long logId) {
+        return creations.requestOf(logId);
+    }
+
+    /** Returns a log with the next id. Readers do not find it before {@link #publish}. */
+    LogState newLog(String name, long timestampMs) {
+        return new LogState(nextLogId++, LogsByName.bytes(name), advanceTime(timestampMs));
+    }
+
+    /** Creates a log that is found only by the returned id. */
+    long createInternalLog(String name) {
+        LogState log = new LogState(nextLogId++, LogsByName.bytes(name), lastTimestampMs);
+        byId.create(log);
+        return log.id;
+    }
+
+    void publish(LogState log) {
+        byId.create(log);
+        byName.put(log);
+    }
+
+    static Result exists(LogState log) {
+        return rejected(Reason.LOG_EXISTS, "log '" + log.name() + "' already exists", log, 0);
+    }
+
+    private Result configure(Configure configure) {
+        if (configure.create()) {
+            return conflict(null, configure.changes())
+                    .orElseGet(() -> create(
+                            configure.timestampMs(),
+                            configure.name(),
+                            configure.logId(),
+                            log -> log.configure(configure.changes())));
+        }
+        keys.configured(configure.changes());
+        return withLog(
+                configure.name(),
+                configure.logId(),
+                log -> conflict(log, configure.changes()).orElseGet(() -> {
+                    log.configure(configure.changes());
+                    return done(log);
+                }));
+    }
+
+    /** Refuses to compact a log that is archived, because each compaction would download all of it. A new log is null. */
+    static Optional<Result> conflict(@Nullable LogState log, Map<LogPolicy.Setting, Long> changes) {
+        LogPolicy policy = (log == null ? LogPolicy.NONE : log.policy()).with(changes);
+        return policy.compactByKey()
+                        && (policy.archives() || (log != null && !log.archived().isEmpty()))
+                ? Optional.of(
+                        rejected(
+                                Reason.SETTINGS_CONFLICT,
+                                "a log cannot be compacted by key while it has keep-local or archived records; choose one of the two"))
+                : Optional.empty();
+    }
+
+    /** Once batches may be in files, only {@link Retain} can enforce the limits on age and bytes. */
+    private Result expire(Expire expire) {
+        long nowMs = expire.timestampMs();
+        advanceProvisionalTime(nowMs);
+        for (long logId : expire.logIds()) {
+            LogState log = byId.forChange(logId);
+            if (log != null) {
+                expire(
+                        log,
+                        nowMs,
+                        version < StateVersion.INDEX_FILES
+                                ? log.batches(files).offsetWithinLimits(nowMs, rewinds, retentionSkipsGaps())
+                                : 0);
+            }
+        }
+        return new Result.Appends(List.of());
+    }
+
+    private Result retain(Retain retain) {
+        long nowMs = retain.timestampMs();
+        advanceProvisionalTime(nowMs);
+        for (Retain.Due due : retain.logs()) {
+            LogState log = byId.forChange(due.logId());
+            if (log != null) {
+                boolean holds = due.cutoffMs() == cutoffMs(log.settings(), nowMs, rewinds)
+                        && due.maxBytes() == log.settings().maxBytes();
+                expire(log, nowMs, holds ? due.beforeOffset() : 0);
+            }
+        }
+        return new Result.Appends(List.of());
+    }
+
+    private void advanceProvisionalTime(long nowMs) {
+        if (rewinds.isProvisional(lastTimestampMs)) {
+            long _ = advanceTime(nowMs);
+        }
+    }
+
+    private void expire(LogState log, long nowMs, long withinLimits) {
+        removeBefore(log, log.dueOffset(withinLimits, retentionSkipsGaps()));
+        if (log.dueToBeSealed(nowMs, rewinds)) {
+            log.seal();
+        }
+    }
+
+    private Result compact(long logId, Compact compact) {
+        LogState log = byId.forChange(logId);
+        if (log == null) {
+            return rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
+        }
+        if (!log.policy().compactByKey() || log.policy().keepDeletesMs() != compact.keepDeletesMs()) {
+            return rejected(Reason.MALFORMED, "log '" + log.name() + "' was altered meanwhile; compact it again");
+        }
+        afterRemoval(log, log.compact(compact.compaction(), this::dropped));
+        return done(log);
+    }
+
+    private Result trim(LogState log, long beforeOffset) {
+        if (beforeOffset < 0 || beforeOffset > log.info().endOffset()) {
+            return beyondEnd("cannot trim log '" + log.name() + "' before offset " + beforeOffset, log);
+        }
+        removeBefore(log, beforeOffset);
+        return done(log);
+    }
+
+    Result delete(LogState log) {
+        Result result = done(log);
+        byName.remove(log);
+        if (version >= StateVersion.DELETED_LOGS && !log.archived().isEmpty()) {
+            deleted.keep(log);
+        } else {
+            byId.remove(log);
+            removeBefore(log, log.info().endOffset());
+        }
+        return result;
+    }
+
+    /** Lets a log be found by its name, which another one may have had. */
+    void giveName(LogState log) {
+        Optional.ofNullable(byName.get(log.name())).ifPresent(byName::remove);
+        byName.put(log);
+    }
+
+    void abort(LogState log, long producerId) {
+        afterRemoval(log, log.abort(producerId, this::dropped));
+    }
+
+    private void removeBefore(LogState log, long offset) {
+        Extents before = log.archived();
+        afterRemoval(log, log.trim(offset, this::dropped));
+        archive.trimmed(before, log.startOffset());
+    }
+
+    void dropped(Chunk batch) {
+        batchesInHeap.decrementAndGet();
+        removed(batch);
+    }
+
+    void afterRemoval(LogState log, boolean becamePending) {
+        needed.update(log);
+        if (becamePending) {
+            withRemovals.add(log);
+            wakeMaintenance.run();
+        }
+    }
+
+    private Result fence(LogState log, long epoch) {
+        if (log.writerEpoch() == Command.NO_EPOCH) {
+            transactions.fenceWriters(log, lastTimestampMs);
+        }
+        return log.fence(epoch)
+                ? done(log)
+                : rejected(
+                        Reason.FENCED,
+                        "log '" + log.name() + "' has a writer in epoch " + log.writerEpoch()
+                                + "; it cannot go back to epoch " + epoch,
+                        log,
+                        log.writerEpoch());
+    }
+
+    private Result commit(LogState log, String cursor, long offset) {
+        Optional<String> problem = LogName.problem(cursor);
+        if (problem.isPresent()) {
+            return rejected(Reason.INVALID_NAME, "cursor: " + problem.get());
+        }
+        if (offset < Command.NO_CURSOR || offset > log.info().endOffset()) {
+            return beyondEnd("cannot set cursor '" + cursor + "' of log '" + log.name() + "' to " + offset, log);
+        }
+        if (log.cursors().getOrDefault(cursor, CursorState.NEW).isLeased(timeMs())) {
+            return rejected(
+                    Reason.CURSOR_LEASED, "cursor '" + cursor + "' of log '" + log.name() + "' is leased", log, 0);
+        }
+        return log.commitCursor(cursor, offset) ? done(log) : CursorCommands.tooMany(log);
+    }
+
+    /** Returns the timestamp to store for a command with this time. */
+    private long advanceTime(long timestampMs) {
+        Rewinds left = rewinds.at(lastTimestampMs, timestampMs);
+        rewinds = left;
+        long storedMs = Math.max(lastTimestampMs, left.stored(timestampMs));
+        lastTimestampMs = storedMs;
+        return storedMs;
+    }
+
+    private Result rewind(long toMs) {
+        if (toMs < timeMs()) {
+            if (rewinds.steps().size() == Rewinds.MAX) {
+                return rejected(
+                        Reason.MALFORMED, "the time was set back " + Rewinds.MAX + " times, which is the maximum");
+            }
+            var step = new Rewinds.Step(timeMs(), toMs);
+            rewinds = rewinds.then(step);
+            byId.changeAll(log -> log.rewind(step));
+            keys.idempotency.rewind(step);
+            retention.allChanged();
+            compactions.allChanged();
+            archive.due.allChanged();
+        }
+        return new Result.Appends(List.of());
+    }
+
+    /** Returns the time of the logs. No record has a later time, and no new record gets an earlier one. */
+    public long timeMs() {
+        return rewinds.visible(lastTimestampMs);
+    }
+
+    /** Returns whether the time of the logs is more than a minute ahead of a clock. */
+    public boolean isAheadOf(long nowMs) {
+        return timeMs() - AHEAD_MS > nowMs;
+    }
+
+    /** Returns whether a {@link Rewind} to this time is due, and would be accepted by a state of version 3. */
+    public boolean needsRewind(long nowMs) {
+        return isAheadOf(nowMs) && nowMs >= 0 && rewinds.steps().size() < Rewinds.MAX;
+    }
+
+    /**
+     * Returns whether an {@link Expire} with this time is due even if no log is. That happens a few times after a rewind, which
+     * a long gap between two timestamps would undo. The command must be applied before the age of a record is judged by this
+     * time, because it may undo the rewind itself.
+     */
+    public boolean needsTick(long nowMs) {
+        return rewinds.needsTick(lastTimestampMs, nowMs);
+    }
+
+    Result withLog(String name, long logId, Function<LogState, Result> change) {
+        Optional<String> problem = LogName.problem(name); // a valid name is short enough for the messages below
+        if (problem.isPresent()) {
+            return rejected(Reason.INVALID_NAME, problem.get());
+        }
+        LogState log = byName.get(name);
+        if (log == null) {
+            return rejected(Reason.LOG_NOT_FOUND, "there is no log '" + name + "'");
+        }
+        if (logId != Command.ANY_LOG && logId != log.id) {
+            return rejected(
+                    Reason.LOG_NOT_FOUND,
+                    "log '" + name + "' with the id " + logId + " was deleted; the log of that name now has the id "
+                            + log.id);
+        }
+        return change.apply(Objects.requireNonNull(byId.forChange(log.id)));
+    }
+
+    static Result done(LogState log) {
+        return new Result.Done(log.info());
+    }
+
+    static Result rejected(Reason reason, String message) {
+        return new Result.Rejected(new Rejection(reason, message, 0, 0, 0));
+    }
+
+    static Result rejected(Reason reason, String message, LogState log, long expected) {
+        LogInfo info = log.info();
+        return new Result.Rejected(new Rejection(reason, message, info.startOffset(), info.endOffset(), expected));
+    }
+
+    static Result beyondEnd(String what, LogState log) {
+        return rejected(
+                Reason.OFFSET_BEYOND_END, what + ": it ends at " + log.info().endOffset(), log, 0);
+    }
+
+    /** Returns the log of that name, if it exists. */
+    @Override
+    public Optional<LogInfo> describe(String name) {
+        return Optional.ofNullable(byName.get(name)).map(LogState::info).map(info -> rewinds.visible(info));
+    }
+
+    /** Returns the log with that id, if it exists. */
+    public Optional<LogInfo> describe(long logId) {
+        return Optional.ofNullable(byId.get(logId)).map(LogState::info).map(info -> rewinds.visible(info));
+    }
+
+    /** Returns the number of creations and deletions of logs so far. It rises when such a command has been applied completely. */
+    public long catalogVersion() {
+        return catalogVersion;
+    }
+
+    /** Returns the same as {@link #describe}, with details that take longer to compute. */
+    public Optional<LogDetails> details(String name) {
+        LogState log = byName.get(name);
+        if (log == null) {
+            return Optional.empty();
+        }
+        while (true) {
+            try (IndexFiles pinned = pinFiles()) {
+                LogDetails details;
+                LogBatches view;
+                synchronized (log) {
+                    details = log.details(0);
+                    view = log.batches(pinned);
+                }
+                if (byId.get(log.id) == null) {
+                    return Optional.empty();
+                }
+                if (pinned == files) {
+                    return Optional.of(rewinds.visible(new LogDetails(
+                            details.info(),
+                            details.settings(),
+                            view.bytes(),
+                            details.writerEpoch(),
+                            details.cursors())));
+                }
+            }
+        }
+    }
+
+    /** Returns the cursors of a log, sorted by name. Empty if there is no such log. */
+    public Map<String, CursorState> cursors(String name) {
+        LogState log = byName.get(name);
+        return log == null ? Map.of() : log.cursors();
+    }
+
+    /**
+     * Returns up to {@code limit} logs, sorted by name, whose names start with {@code prefix} and sort strictly after
+     * {@code after}.
+     */
+    public List<LogInfo> list(String prefix, String after, int limit) {
+        return byName.list(prefix, after, limit).stream()
+                .map(LogState::info)
+                .map(info -> rewinds.visible(info))
+                .toList();
+    }
+
+    /** Returns what the index holds in the heap. Takes constant time. */
+    public HeapUsage heapUsage() {
+        return byId.heap.usage(batchesInHeap(), transactions.heapUsage()).plusLogBytes(archive.table.heapBytes());
+    }
+
+    /** Returns what the index knows about archived records. */
+    public ArchiveIndex archive() {
+        return archive;
+    }
+
+    /** Returns the deleted logs that a backup can still save. */
+    public DeletedLogs deletedLogs() {
+        return deleted;
+    }
+
+    Rewinds rewinds() {
+        return rewinds;
+    }
+
+    @Nullable
+    LogState log(String name) {
+        return byName.get(name);
+    }
+
+    long storedTime(long visibleMs) {
+        return rewinds.stored(visibleMs);
+    }
+
+    /** Returns the number of logs. */
+    public int size() {
+        return byId.size() - deleted.size();
+    }
+
+    /**
+     * Returns the locations of up to {@code limit} batches, starting with the one that contains {@code offset}. Returns an
+     * empty list if the log does not exist or ends there. If the offset was trimmed or archived, the result begins at the
+     * first local batch.
+     */
+    public List<BatchLocation> locate(long logId, long offset, int limit) {
+        return span(logId, offset, limit).map(Span::batches).orElse(List.of());
+    }
+
+    /**
+     * Returns the offset of the first record appended at or after a time, or the end of the log if there is none. Empty if
+     * the log does not exist. If that record is archived, returns the first live offset of its extent.
+     */
+    public Optional<Long> offsetAt(long logId, long timestampMs) {
+        return read(logId, log -> log.offsetAt(rewinds.stored(timestampMs)));
+    }
+
+    /**
+     * Skips the batches whose records all have a time below {@code timeMs}, and returns the first remaining offset from {@code fromOffset}
+     * on, or {@code toOffset} if there is none below that. The caller must read the batch there, because its {@code RecordTimes} may be
+     * unknown, or come from a record that was removed. Empty if the log does not exist.
+     */
+    public Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs) {
+        return read(logId, log -> new RecordTimeSearch(log, rewinds, fromOffset, toOffset).first(timeMs));
+    }
+
+    /**
+     * Returns the highest known record time of the live batches below an offset, or {@link Long#MIN_VALUE}. The record with that time may
+     * have been removed. Empty if the log does not exist.
+     */
+    public Optional<Long> highestRecordTime(long logId, long toOffset) {
+        return read(logId, log -> new RecordTimeSearch(log, rewinds, 0, toOffset).highest());
+    }
+
+    /** A log, some of its batches and its compacted ranges, all at the same moment. */
+    public record Span(LogInfo log, List<BatchLocation> batches, Compaction compaction) {}
+
+    /** Returns the same batches as {@link #locate}, with what a reader needs to explain missing offsets. */
+    public Optional<Span> span(long logId, long offset, int limit) {
+        return read(logId, log -> {
+            Rewinds current = rewinds;
+            return new Span(current.visible(log.info()), current.visible(log.from(offset, limit)), log.compaction());
+        });
+    }
+
+    /**
+     * Visits the batches from {@code fromLsn} up to, but not including, {@code toLsn}, sorted by log and offset. It visits all that
+     * were appended before the call and are still live when it returns. The visitor may block.
+     */
+    public void eachBatch(long fromLsn, long toLsn, BiConsumer<LogInfo, BatchLocation> visitor) {
+        for (Iterator<LogState> logs = byId.storedInOrder(0); logs.hasNext(); ) {
+            LogState next = logs.next();
+            if (next.overlaps(fromLsn, toLsn)) {
+                Optional<LogInfo> _ = readStored(next.id, log -> {
+                    Rewinds times = rewinds;
+                    LogInfo info = times.visible(log.info());
+                    log.visit(SearchKey.LSN, fromLsn, batch -> {
+                        if (batch.lsn < toLsn) {
+                            visitor.accept(info, times.visible(batch.batch()));
+                        }
+                        return batch.lsn < toLsn;
+                    });
+                    return info;
+                });
+            }
+        }
+    }
+
+    /** Looks at the batches of a log without a lock. Empty if the log does not exist. */
+    <T> Optional<T> read(long logId, Function<LogBatches, T> query) {
+        return read(logId, byId::get, query);
+    }
+
+    /** The same for a log that may be one of the {@link DeletedLogs}. */
+    <T> Optional<T> readStored(long logId, Function<LogBatches, T> query) {
+        return read(logId, byId::stored, query);
+    }
+
+    private <T> Optional<T> read(long logId, LongFunction<@Nullable LogState> logs, Function<LogBatches, T> query) {
+        while (true) {
+            try (IndexFiles pinned = pinFiles()) {
+                LogState log = logs.apply(logId);
+                LogBatches view = log == null ? null : log.batches(pinned);
+                if (view == null || logs.apply(logId) == null) { // a deletion trims the log, which readers must not see
+                    return Optional.empty();
+                }
+                if (pinned == files) { // otherwise the log may count on a file that came later
+                    return Optional.of(query.apply(view));
+                }
+            }
+        }
+    }
+
+    /** Returns the number of index files. */
+    public int fileCount() {
+        return files.list.size() + images.layers.files().size();
+    }
+
+    /** Returns the number of batches whose locations are in the heap, where each takes about eight bytes. */
+    public long batchesInHeap() {
+        return batchesInHeap.get();
+    }
+
+    /** Returns the writer epoch of a log; none if the log does not exist. */
+    public long writerEpoch(long logId) {
+        LogState log = byId.get(logId);
+        return log == null ? Command.NO_EPOCH : log.writerEpoch();
+    }
+
+    /** Returns the policy of a log; none if the log does not exist. */
+    public LogPolicy policy(long logId) {
+        LogState log = byId.get(logId);
+        return log == null ? LogPolicy.NONE : log.policy();
+    }
+
+    /** Returns the retention settings of a log; no limits if the log does not exist. */
+    public LogSettings settings(long logId) {
+        LogState log = byId.get(logId);
+        return log == null ? LogSettings.KEEP_ALL : log.settings();
+    }
+
+    /** Returns the text that a protocol has stored with a log, or an empty one. The index does not interpret it. */
+    public String attributes(long logId) {
+        LogState log = byId.get(logId);
+        return log == null ? "" : log.attributes();
+    }
+
+    /** Returns what a log expects next from a producer. Empty if the log does not exist or does not know the producer. */
+    public Optional<ProducerPosition> producer(long logId, long producerId) {
+        LogState log = byId.get(logId);
+        return log == null
+                ? Optional.empty()
+                : log.readProducers(producers -> Optional.ofNullable(producers.get(producerId))
+                        .map(known -> new ProducerPosition(known.epoch, known.nextSequence)));
+    }
+
+    /**
+     * Returns the offset below which no record of a log belongs to an open transaction. It never decreases, and lies between the start
+     * and the end of the log. Empty if the log does not exist.
+     */
+    public OptionalLong stableOffset(long logId) {
+        LogState log = byId.get(logId);
+        return log == null ? OptionalLong.empty() : OptionalLong.of(log.stableOffset());
+    }
+
+    /** Returns the open transactions that a log has joined. An aborted one leaves this list at the moment its records are removed. */
+    public List<OpenTransaction> openTransactions(long logId) {
+        LogState log = byId.get(logId);
+        return log == null ? List.of() : log.openTransactions();
+    }
+
+    /** Returns a transactional id, if it is known. */
+    public Optional<TransactionInfo> transaction(String id) {
+        return Optional.ofNullable(transactions.get(id)).map(known -> rewinds.visible(known));
+    }
+
+    /** Returns all transactional ids, sorted. */
+    public List<TransactionInfo> transactions() {
+        return transactions.all().stream().map(known -> rewinds.visible(known)).toList();
+    }
+
+    /**
+     * Returns the commands that abort the transactions that have timed out, and forget the ids that have been idle for {@code idleMs}.
+     */
+    public List<Command> transactionExpiry(long nowMs, long idleMs, int idsPerCommand) {
+        return transactions.expiry(nowMs, idleMs, idsPerCommand);
+    }
+
+    /** Returns a number that rises after each append to a compacted log, for {@code KeyChecks.Condition}. */
+    public long keyWriteCount() {
+        return keys.writes.count();
+    }
+
+    /** Returns the internal log that holds a {@link FirstAppend} for each idempotency key. Empty while these keys are few. */
+    public Optional<LogInfo> idempotencyLog() {
+        long logId = keys.idempotency.logId();
+        return logId == 0 ? Optional.empty() : describe(logId);
+    }
+
+    /**
+     * Returns up to {@code limit} first appends, which must become the records of {@link #idempotencyLog} from its end offset on. Empty
+     * while few are due. New idempotency keys are refused if too many are due.
+     */
+    public List<FirstAppend> firstAppendsToStore(long endOffset, int limit) {
+        return keys.idempotency.toStore(endOffset, limit);
+    }
+
+    /** Returns the ids of all logs, in ascending order. */
+    public List<Long> ids() {
+        List<Long> ids = new ArrayList<>();
+        byId.inOrder().forEachRemaining(log -> ids.add(log.id));
+        return ids;
+    }
+
+    /** Returns the ids of the logs that {@link Expire} would change at a time. */
+    public List<Long> dueToExpire(long nowMs) {
+        return dueLogs(nowMs).stream().map(Retain.Due::logId).toList();
+    }
+
+    /**
+     * Returns the commands that trim and seal the logs as their settings require at a time, each for up to {@code logsPerCommand}
+     * logs. Unlike those of {@link #due}, they have no effect on a log whose settings are changed before they are applied.
+     */
+    public List<Command> expiry(long nowMs, int logsPerCommand) {
+        List<Retain.Due> due = dueLogs(nowMs);
+        List<Command> commands = new ArrayList<>();
+        for (int from = 0; from < due.size(); from += logsPerCommand) {
+            List<Retain.Due> part = due.subList(from, (int) Math.min(due.size(), (long) from + logsPerCommand));
+            commands.add(
+                    version >= StateVersion.INDEX_FILES
+                            ? new Retain(nowMs, part)
+                            : new Expire(
+                                    nowMs, part.stream().map(Retain.Due::logId).toList()));
+        }
+        return commands;
+    }
+
+    /** Reads files only for the logs that have something to trim. */
+    private List<Retain.Due> dueLogs(long nowMs) {
+        Rewinds times = rewinds;
+        List<Retain.Due> due = new ArrayList<>();
+        for (long id : retention.search(nowMs, times, log -> log.retentionDueMs(times))) {
+            Retain.Due found;
+            try {
+                found = read(
+                                id,
+                                log -> new Retain.Due(
+                                        id,
+                                        log.offsetWithinLimits(nowMs, times, retentionSkipsGaps()),
+                                        cutoffMs(log.settings(), nowMs, times),
+                                        log.settings().maxBytes()))
+                        .orElse(null);
+            } catch (UncheckedIOException e) {
+                found = new Retain.Due(id, 0, 0, 0); // the maintenance reports the file, and the other logs go on
+            }
+            LogState log = byId.get(id);
+            if (found != null && log != null && (isDue(log, found) || log.dueToBeSealed(nowMs, times))) {
+                due.add(found);
+            }
+        }
+        return due;
+    }
+
+    /**
+     * Returns whether the limits on records and bytes look past removed offsets, which aborts make necessary. Before version 3, every
+     * member must trim exactly as the earlier releases do.
+     */
+    boolean retentionSkipsGaps() {
+        return version >= StateVersion.INDEX_FILES;
+    }
+
+    private boolean isDue(LogState log, Retain.Due due) {
+        return log.dueOffset(due.beforeOffset(), retentionSkipsGaps())
+                > log.info().startOffset();
+    }
+
+    /** Returns the stored time below which batches are too old, or 0 if their age has no limit. */
+    static long cutoffMs(LogSettings settings, long nowMs, Rewinds rewinds) {
+        return settings.maxAgeMs() > 0 ? rewinds.stored(nowMs - settings.maxAgeMs()) : 0;
+    }
+
+    /** Returns the ids of the logs that are to be compacted at a time. */
+    public List<Long> dueToBeCompacted(long nowMs) {
+        return compactions.search(nowMs, rewinds, log -> log.compactionDueMs(nowMs)).stream()
+                .filter(logId -> isCompactablePartDue(logId, nowMs))
+                .toList();
+    }
+
+    /** Without this check, records that may not be compacted yet would cause one useless compaction after the other. */
+    private boolean isCompactablePartDue(long logId, long nowMs) {
+        try {
+            long compactable = scheduledCompactionEnd(logId, nowMs);
+            return read(logId, log -> {
+                        long start = log.info().startOffset();
+                        long end = Math.max(start, compactable);
+                        return log.compaction().within(start, end).isDue(start, end, nowMs);
+                    })
+                    .orElse(false);
+        } catch (UncheckedIOException e) {
+            return false; // the maintenance reports the file, and the other logs go on
+        }
+    }
+
+    /** Returns the offset at which a compaction must stop because of the lag or an open transaction; 0 if the log does not exist. */
+    public long compactableEnd(long logId, long nowMs) {
+        return endBeforeLag(logId, nowMs, policy(logId).minCompactionLagMs());
+    }
+
+    /** Like {@link #compactableEnd}, for a compaction that nobody has asked for. It leaves out the newest records of a numbered log. */
+    public long scheduledCompactionEnd(long logId, long nowMs) {
+        LogPolicy policy = policy(logId);
+        boolean numbered =
+                describe(logId).filter(log -> LogSeries.isNumbered(log.name())).isPresent();
+        return numbered && policy.minCompactionLagMs() == 0
+                ? endBeforeLag(logId, nowMs, Math.min(LogSeries.COMPACTION_LAG_MS, policy.effectiveKeepDeletesMs()))
+                : compactableEnd(logId, nowMs);
+    }
+
+    private long endBeforeLag(long logId, long nowMs, long lagMs) {
+        long stable = stableOffset(logId).orElse(0);
+        return lagMs == 0
+                ? stable
+                : Math.min(stable, offsetAt(logId, nowMs - lagMs + 1).orElse(0L));
+    }
+
+    /** Returns the lowest LSN that any log needs for its records, or {@link #NEEDS_NONE}. The WAL may be trimmed below it. */
+    public long neededLsn() {
+        return needed.lowest();
+    }
+
+    /** Returns the name of the log that needs {@link #neededLsn}, if any log has records. */
+    public Optional<String> oldestLog() {
+        return needed.oldest().map(LogState::name);
+    }
+
+    /**
+     * Returns the commands that the settings of the logs require at a time: trims, and seals of idle logs. Changes
+     * nothing; the caller submits the commands like any others.
+     */
+    public List<Command> due(long nowMs) {
+        var commands = new ArrayList<Command>();
+        for (Retain.Due due : dueLogs(nowMs)) {
+            LogState log = byId.get(due.logId());
+            if (log == null) {
+                continue;
+            }
+            LogInfo info = log.info();
+            long before = log.dueOffset(due.beforeOffset(), retentionSkipsGaps());
+            if (before > info.startOffset()) {
+                commands.add(new Trim(info.name(), info.id(), before));
+            }
+            if (log.dueToBeSealed(nowMs, rewinds)) {
+                commands.add(new Seal(info.name(), info.id()));
+            }
+        }
+        return commands;
+    }
+
+    /** Returns whether a log must be sealed at a time according to its current state. False if the log does not exist. */
+    public boolean isDueToBeSealed(long logId, long nowMs) {
+        LogState log = byId.get(logId);
+        return log != null && log.dueToBeSealed(nowMs, rewinds.at(lastTimestampMs, nowMs));
+    }
+
+    /** Writes an image of the state. Must not run at the same time as {@link #apply}. Does not close the stream. */
+    public void save(OutputStream target) throws IOException {
+        try (ImageCapture capture = capture()) {
+            capture.writeTo(target);
+        }
+    }
+
+    /** Captures the state for an image, without copying any log. Must not run at the same time as {@link #apply}. */
+    public synchronized ImageCapture capture() {
+        if (lacksLayers) {
+            throw new IllegalStateException("this index has no directory for its files");
+        }
+        IndexFiles pinned = pinFiles();
+        var header =
+                new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn, List.of());
+        return images.capture(
+                byId, header, pinned, neededLsn(), transactions.all(), archive.table.save(), keys.encode());
+    }
+
+    /** Returns the names of the index files that an image needs. Reads only its beginning, and does not verify its checksum. */
+    public static List<String> filesOf(InputStream image) throws IOException, MalformedException {
+        Image.Header header = ImageReader.readHeader(image);
+        return Stream.concat(header.files().stream(), header.layers().stream())
+                .map(file -> file.name)
+                .toList();
+    }
+
+    /**
+     * Loads an image that {@link #save} has written. If it names index files, the result is incomplete until it has an {@link IndexMaintenance}.
+     *
+     * @throws NewerImageException if the image is intact but has a newer version
+     * @throws MalformedException if any byte of the image is wrong or missing
+     */
+    public static LogStateMachine load(InputStream source) throws IOException, MalformedException {
+        LogStateMachine index = new LogStateMachine();
+        var inImage = new LogIds();
+        Image.Header header = ImageReader.read(
+                source, index.transactions::put, index.archive.table::restore, index.keys::restore, (id, log) -> {
+                    inImage.add(id);
+                    index.restore(log);
+                });
+        if (!header.layers().isEmpty()) {
+            index.images.layers.restore(header.layers(), inImage);
+            index.lacksLayers = true;
+        }
+        index.files = new IndexFiles(null, header.files(), header.filedLsn());
+        index.version = header.version();
+        index.nextLogId = header.nextLogId();
+        index.lastTimestampMs = header.lastTimestampMs();
+        index.rewinds = header.rewinds();
+        index.updateCatalogVersion();
+        return index;
+    }
+
+    private void restore(@Nullable LogState log) throws MalformedException {
+        if (log == null) {
+            return;
+        }
+        if (!log.deleted && byName.get(log.name()) != null) {
+            throw new MalformedException("image: two logs have the name '" + log.name() + "'");
+        }
+        long _ = log.moveToFiles(files.endLsn); // a layer may be older than the newest files of batches
+        byId.put(log);
+        if (log.deleted) {
+            deleted.add(log);
+        } else if (!log.name().equals(LogName.IDEMPOTENCY_KEYS)) {
+            byName.put(log);
+        }
+        needed.update(log);
+        batchesInHeap.addAndGet(log.batchesInHeap());
+        nextLsn = Math.max(nextLsn, log.hasBatchesInHeap() ? log.lastLsn() + 1 : 0);
+        byId.heap.settle();
+    }
+
+    // ---- for the maintenance
+
+    void attach(IndexFiles withDirectory, long heapBatches, Runnable wake) throws IOException {
+        if (lacksLayers) {
+            images.layers.load(withDirectory.directory(), (_, log) -> restore(log), nextLogId);
+            lacksLayers = false;
+            updateCatalogVersion();
+        }
+        images.layers.enable(heapBatches);
+        replaceFiles(withDirectory);
+        wakeMaintenance = wake;
+        heapLimit = heapBatches;
+    }
+
+    /** Returns whether the next image, or one that is being written, may name this layer. */
+    synchronized boolean usesLayer(String name) {
+        return images.usesLayer(name);
+    }
+
+    IndexFiles files() {
+        return files;
+    }
+
+    /** Returns the current files, which the caller must close. */
+    IndexFiles pinFiles() {
+        IndexFiles current = files;
+        while (!current.pin()) {
+            current = files;
+        }
+        return current;
+    }
+
+    synchronized void replaceFiles(IndexFiles next) {
+        files = next;
+    }
+
+    public long nextLsn() {
+        return nextLsn;
+    }
+
+    long begunLsn() {
+        return begunLsn;
+    }
+
+    void moveToFiles(LogState log, long endLsn) {
+        byId.preserve(log);
+        synchronized (log) {
+            batchesInHeap.addAndGet(-log.moveToFiles(endLsn));
+        }
+    }
+
+    void removed(Chunk batch) {
+        for (Listener listener : listeners) {
+            listener.removed(batch.lsn, batch.bytes);
+        }
+    }
+
+    /** Settles the pending removals of a log with {@link LogBatches#countLive}. Returns false if it has got another one meanwhile. */
+    boolean recount(LogState log) {
+        LogBatches view = log.batches(files);
+        boolean replaced = log.replaceFiled(view.index().filed, view.countLive());
+        reschedule(log);
+        needed.update(log);
+        return replaced;
+    }
+
+    void counted(LogState log, FiledBatches.Counted step) {
+        if (log.counted(step)) {
+            withRemovals.add(log);
+        }
+        reschedule(log);
+        needed.update(log);
+    }
+}

@@ -1,0 +1,138 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.Bytes;
+import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.Result.AppendOutcome;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.KeyChecks;
+import io.walnut.wal.logs.state.LogState;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The fingerprints of the keys that were last written to compacted logs. They show whether a key may have changed between the lookup
+ * for a {@link KeyChecks.Condition} and its command. Nothing is recorded until the first condition is applied. Used by the applying thread.
+ */
+final class RecentKeyWrites {
+    static final int CAPACITY = 1 << 16;
+
+    /** Stands for the keys of a batch without fingerprints. */
+    private static final int ANY_KEY = 0x5bd1e995;
+
+    /** Write number n is at n % CAPACITY. Empty while nothing is recorded. */
+    private int[] ring = new int[0];
+    /** The number of writes that the ring holds. */
+    private int size;
+    /** Rises only after the batch is visible to readers. */
+    private volatile long count;
+
+    /** For any thread. */
+    long count() {
+        return count;
+    }
+
+    /** Returns the refusal of a batch with this condition, or null if the condition holds. */
+    @Nullable
+    AppendOutcome check(LogState log, KeyChecks.Condition condition) {
+        if (ring.length == 0) {
+            ring = new int[CAPACITY];
+            forget();
+        }
+        long found = condition.foundOffset();
+        if (!log.policy().compactByKey()
+                || mayHaveWritten(log, condition)
+                || (found != KeyChecks.ABSENT && !log.hasRecord(found))) {
+            return log.notAppended(
+                    Reason.STALE_LOOKUP, "log '" + log.name() + "' changed while the key was looked up", 0);
+        }
+        return found == condition.expectedOffset()
+                ? null
+                : log.notAppended(
+                        Reason.KEY_MISMATCH,
+                        "in log '" + log.name() + "', the key is " + describe(found) + "; the append expected it to be "
+                                + describe(condition.expectedOffset()),
+                        found);
+    }
+
+    private static String describe(long offset) {
+        return offset == KeyChecks.ABSENT ? "absent" : "at offset " + offset;
+    }
+
+    private boolean mayHaveWritten(LogState log, KeyChecks.Condition condition) {
+        long end = count;
+        if (condition.writeCount() < end - size || condition.writeCount() > end) {
+            return true;
+        }
+        int key = inLog(log, condition.fingerprint());
+        int anyKey = inLog(log, ANY_KEY);
+        for (long number = condition.writeCount(); number < end; number++) {
+            int written = ring[slot(number)];
+            if (written == key || written == anyKey) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Records a batch that has just been appended. */
+    void appended(LogState log, AppendItem item) {
+        if (ring.length == 0 || !log.policy().compactByKey()) {
+            return;
+        }
+        long next = count;
+        ByteBuffer listed = item.keys().fingerprints();
+        if (listed == null) {
+            ring[slot(next++)] = inLog(log, ANY_KEY);
+        } else {
+            for (ByteBuffer rest = listed.slice().order(ByteOrder.LITTLE_ENDIAN); rest.hasRemaining(); ) {
+                ring[slot(next++)] = inLog(log, rest.getInt());
+            }
+        }
+        size = (int) Math.min(CAPACITY, size + next - count);
+        count = next;
+    }
+
+    /** Makes all earlier lookups stale, because some writes may not have been recorded. */
+    void forget() {
+        if (ring.length > 0) {
+            long next = count + 1;
+            size = 0;
+            count = next;
+        }
+    }
+
+    private static int inLog(LogState log, int fingerprint) {
+        return fingerprint + Long.hashCode(log.id * 0x9E3779B97F4A7C15L);
+    }
+
+    private static int slot(long number) {
+        return Math.floorMod(number, CAPACITY);
+    }
+
+    int imageBytes() {
+        return 8 + 4 + size * Integer.BYTES;
+    }
+
+    void writeTo(ByteBuffer target) {
+        long end = count;
+        target.putLong(end).putInt(size);
+        for (long number = end - size; number < end; number++) {
+            target.putInt(ring[slot(number)]);
+        }
+    }
+
+    void restore(Bytes source) throws MalformedException {
+        long end = source.i64();
+        size = source.i32();
+        if (size < 0 || size > CAPACITY || size > end) {
+            throw new MalformedException("image: " + size + " of " + end + " writes of keys");
+        }
+        ring = new int[end == 0 ? 0 : CAPACITY];
+        for (long number = end - size; number < end; number++) {
+            ring[slot(number)] = source.i32();
+        }
+        count = end;
+    }
+}

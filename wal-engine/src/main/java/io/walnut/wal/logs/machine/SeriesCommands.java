@@ -1,0 +1,118 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.state.LogState;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.ObjIntConsumer;
+
+/** Applies the commands that change all logs of a {@link LogSeries}, or none. Used by the applying thread. */
+final class SeriesCommands {
+    private final LogStateMachine index;
+
+    SeriesCommands(LogStateMachine index) {
+        this.index = index;
+    }
+
+    Result create(Command.CreateSeries create) {
+        LogState plain = index.log(create.name());
+        if (plain != null) {
+            return LogStateMachine.exists(plain);
+        }
+        Optional<Result> conflict = LogStateMachine.conflict(null, create.settings());
+        if (conflict.isPresent()) {
+            return conflict.get();
+        }
+        var series = new LogSeries(create.name(), Command.ANY_LOG, create.count());
+        return add(series, 0, create.timestampMs(), (log, number) -> {
+            log.configure(create.settings());
+            if (number == 0) {
+                log.setAttributes(create.attributes());
+            }
+        });
+    }
+
+    Result grow(Command.GrowSeries grow) {
+        LogSeries old = grow.series();
+        var grown = new LogSeries(old.name(), old.firstLogId(), grow.newCount());
+        return withLogs(
+                old,
+                logs -> add(grown, old.count(), grow.timestampMs(), (log, _) -> log.configureLike(logs.getFirst())));
+    }
+
+    /** Creates the logs of a series from a number on. */
+    private Result add(LogSeries series, int from, long timestampMs, ObjIntConsumer<LogState> setUp) {
+        Optional<String> problem = LogName.problem(series.logName(series.count() - 1)); // the longest name
+        if (problem.isPresent()) {
+            return LogStateMachine.rejected(Reason.INVALID_NAME, problem.get());
+        }
+        // Includes the number after the last one, because such a log would become a part of the series.
+        for (int number = from; number <= series.count(); number++) {
+            LogState existing = index.log(series.logName(number));
+            if (existing != null) {
+                return LogStateMachine.exists(existing);
+            }
+        }
+        List<LogState> logs = new ArrayList<>();
+        for (int number = from; number < series.count(); number++) {
+            logs.add(index.newLog(series.logName(number), timestampMs));
+            setUp.accept(logs.getLast(), number);
+        }
+        logs.reversed().forEach(index::publish); // a concurrent reader that finds the first log finds all of them
+        return LogStateMachine.done(Objects.requireNonNull(index.log(series.logName(0))));
+    }
+
+    Result configure(Command.ConfigureSeries configure) {
+        return withLogs(configure.series(), logs -> {
+            for (LogState log : logs) {
+                Optional<Result> conflict = LogStateMachine.conflict(log, configure.changes());
+                if (conflict.isPresent()) {
+                    return conflict.get();
+                }
+            }
+            logs.forEach(log -> forChange(log).configure(configure.changes()));
+            String attributes = configure.attributes();
+            if (attributes != null) {
+                logs.getFirst().setAttributes(attributes);
+            }
+            return LogStateMachine.done(logs.getFirst());
+        });
+    }
+
+    Result delete(LogSeries series) {
+        return withLogs(series, logs -> {
+            Result deleted = LogStateMachine.done(logs.getFirst());
+            logs.forEach(log -> index.delete(forChange(log)));
+            return deleted;
+        });
+    }
+
+    private LogState forChange(LogState log) {
+        return Objects.requireNonNull(index.byId.forChange(log.id));
+    }
+
+    private Result withLogs(LogSeries series, Function<List<LogState>, Result> change) {
+        return index.withLog(series.logName(0), series.firstLogId(), first -> {
+            if (series.count() == 0) {
+                return change.apply(List.of(first));
+            }
+            List<LogState> logs = new ArrayList<>();
+            for (LogState log = first; log != null; log = index.log(series.logName(logs.size()))) {
+                logs.add(log);
+            }
+            return logs.size() == series.count()
+                    ? change.apply(logs)
+                    : LogStateMachine.rejected(
+                            Reason.SERIES_CHANGED,
+                            "'" + series.name() + "' now has " + logs.size() + " numbered logs, expected "
+                                    + series.count());
+        });
+    }
+}

@@ -1,0 +1,837 @@
+package io.walnut.wal.logs.state;
+
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.LogDetails;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.OpenTransaction;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.AppendOutcome;
+import io.walnut.wal.logs.Result.Appended;
+import io.walnut.wal.logs.Result.NotAppended;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.Result.Rejection;
+import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.index.BatchIndex;
+import io.walnut.wal.logs.index.Chunk;
+import io.walnut.wal.logs.index.FiledBatches;
+import io.walnut.wal.logs.index.IndexFiles;
+import io.walnut.wal.logs.index.LiveOffsets;
+import io.walnut.wal.logs.index.LogBatches;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state of a log, guarded by its monitor. One thread applies commands while any number of others read. They see a batch
+ * completely or not at all. Its timestamps are stored ones, which {@link Rewinds} converts.
+ */
+public final class LogState extends BatchIndex {
+    /** Logs with more producers are few, and unpacking them would delay an append. */
+    private static final int MOST_PACKED = 16;
+
+    public final long id;
+    final byte[] nameBytes; // not a String, which would be one more object for each of perhaps a million logs
+    public final long createdMs;
+
+    /** Whether this is one of the {@code DeletedLogs}. */
+    public volatile boolean deleted;
+
+    private boolean sealed;
+    private boolean endWasHidden;
+    private @Nullable Extras extras; // null for most logs
+    private @Nullable Producers producers; // Invariant: at most one of these two is set
+    private byte @Nullable [] packedProducers;
+
+    /** Lowest LSN that the log needs. Used only by {@link NeededLsns}. */
+    long neededLsn = NEEDS_NONE;
+
+    /** Place of the log in the heap of {@link NeededLsns}. */
+    int heapPlace;
+
+    /** The state that most idle logs do not have, in an object of its own to save memory. */
+    private static final class Extras {
+        final Cursors cursors = new Cursors();
+        LogSettings settings = LogSettings.KEEP_ALL;
+        LogPolicy policy = LogPolicy.NONE;
+        Compaction compaction = Compaction.NONE;
+        Extents archived = Extents.NONE;
+        long writerEpoch;
+        long deletedMs;
+        String attributes = "";
+
+        @Nullable
+        LogTransactions transactions; // null while none is open
+    }
+
+    public LogState(long id, byte[] nameBytes, long createdMs) {
+        this.id = id;
+        this.nameBytes = nameBytes;
+        this.createdMs = createdMs;
+    }
+
+    private LogState(LogState other) {
+        super(other);
+        id = other.id;
+        nameBytes = other.nameBytes;
+        createdMs = other.createdMs;
+        sealed = other.sealed;
+        deleted = other.deleted;
+        endWasHidden = other.endWasHidden;
+        packedProducers = other.producers == null ? other.packedProducers : packed(other.producers);
+        Extras source = other.extras;
+        if (source != null) {
+            Extras own = new Extras();
+            source.cursors.all().forEach(own.cursors::put);
+            own.settings = source.settings;
+            own.policy = source.policy;
+            own.attributes = source.attributes;
+            own.compaction = source.compaction;
+            own.archived = source.archived;
+            own.writerEpoch = source.writerEpoch;
+            own.deletedMs = source.deletedMs;
+            extras = own;
+            other.openTransactions().forEach(this::join);
+        }
+    }
+
+    /** Returns a copy for an image. Its cost depends on the number of cursors and producers, but not on that of batches. */
+    public synchronized LogState copy() {
+        return new LogState(this);
+    }
+
+    public String name() {
+        return new String(nameBytes, StandardCharsets.US_ASCII);
+    }
+
+    public synchronized long startOffset() {
+        return archived().isEmpty() ? localOffset() : archived().startOffset();
+    }
+
+    public synchronized LogInfo info() {
+        return new LogInfo(id, name(), startOffset(), endOffset(), sealed, createdMs, lastTimestampMs());
+    }
+
+    public synchronized LogDetails details(long bytes) {
+        Extras known = extras;
+        return known == null
+                ? new LogDetails(info(), LogSettings.KEEP_ALL, bytes, 0, Map.of())
+                : new LogDetails(info(), known.settings, bytes, known.writerEpoch, known.cursors.offsets());
+    }
+
+    /** Returns a copy of the cursors, sorted by name. */
+    public synchronized Map<String, CursorState> cursors() {
+        return extras == null ? Map.of() : new TreeMap<>(extras.cursors.all());
+    }
+
+    /** Checks or changes the producers. */
+    public synchronized Result withProducers(Function<Producers, Result> action) {
+        unpack();
+        Result result = action.apply(producers());
+        pack();
+        return result;
+    }
+
+    /** Reads the producers without changing or unpacking them. For any thread. */
+    public synchronized <T> T readProducers(Function<Producers, T> reader) {
+        return reader.apply(producers());
+    }
+
+    /** See {@link Producers#keepLastBatch}. Packed producers stay packed, and unpacked ones unpacked. */
+    public synchronized void keepLastBatch(long producerId) {
+        boolean wasPacked = unpack();
+        producers().keepLastBatch(producerId);
+        if (wasPacked) {
+            pack();
+        }
+    }
+
+    synchronized int producerCount() {
+        return producers != null
+                ? producers.all().size()
+                : packedProducers != null ? packedProducers[0] / 2 : 0; // see ProducerCodec
+    }
+
+    public synchronized long producerBytes() {
+        return producers != null
+                ? producers.heapBytes()
+                : packedProducers != null ? HeapMeter.arrayBytes(packedProducers.length) : 0;
+    }
+
+    public synchronized boolean hasExtras() {
+        return extras != null;
+    }
+
+    public synchronized void upgrade() {
+        unpack();
+        producers().upgrade(endOffset());
+        pack();
+    }
+
+    /** Prepares the producers for appends. Returns false if they were prepared already. */
+    public synchronized boolean unpack() {
+        if (producers != null) {
+            return false;
+        }
+        producers = producers();
+        packedProducers = null;
+        return true;
+    }
+
+    /** Makes the producers take little memory, because the log may be idle from now on. */
+    public synchronized void pack() {
+        if (producers != null && producers.all().size() <= MOST_PACKED) {
+            packedProducers = packed(producers);
+            producers = null;
+        }
+    }
+
+    private static byte @Nullable [] packed(Producers producers) {
+        return producers.isBlank() ? null : ProducerCodec.pack(producers);
+    }
+
+    /** Checks or changes the cursors. */
+    public synchronized <T extends @Nullable Object> T withCursors(Function<Cursors, T> action) {
+        return action.apply(extras().cursors);
+    }
+
+    public synchronized AppendOutcome append(long lsn, int slot, AppendItem item, long timestampMs, int version) {
+        AppendOutcome known = check(item, version);
+        if (known != null) {
+            return known;
+        }
+        long offset = endOffset();
+        int bytes = item.bytes().remaining();
+        add(new BatchLocation(lsn, slot, offset, item.count(), timestampMs, bytes, item.recordTimes()));
+        endWasHidden = false;
+        if (item.producerId() != 0) {
+            Objects.requireNonNull(producers, "not unpacked").remember(item, offset, timestampMs);
+        }
+        if (item.transactional()) {
+            Objects.requireNonNull(transactions()).appended(item.producerId(), offset, endOffset());
+        }
+        if (item.writerEpoch() > writerEpoch()) {
+            extras().writerEpoch = item.writerEpoch();
+        }
+        return new Appended(offset, endOffset(), timestampMs, false);
+    }
+
+    /** Returns the outcome of an append that is refused or a duplicate, or null if the append may proceed. */
+    public synchronized @Nullable AppendOutcome check(AppendItem item, int version) {
+        if (item.producerId() != 0) {
+            AppendOutcome known = checkProducer(item, version);
+            if (known != null) {
+                return known;
+            }
+        }
+        if (sealed) {
+            return refusedAsSealed();
+        }
+        if (item.writerEpoch() < writerEpoch()) {
+            return notAppended(
+                    Reason.FENCED,
+                    "log '" + name() + "' has a writer in epoch " + writerEpoch() + "; "
+                            + (item.writerEpoch() == Command.NO_EPOCH
+                                    ? "an append without an epoch is refused"
+                                    : "epoch " + item.writerEpoch() + " may no longer append"),
+                    writerEpoch());
+        }
+        if (item.expectedOffset() >= 0 && version >= StateVersion.HIDDEN_RECORDS && stableOffset() < endOffset()) {
+            return notAppended(
+                    Reason.OFFSET_MISMATCH,
+                    "an open Kafka transaction hides the records of log '" + name() + "' from offset " + stableOffset()
+                            + " on; the append expected the log to end at " + item.expectedOffset(),
+                    endOffset());
+        }
+        if (item.expectedOffset() >= 0 && item.expectedOffset() != endOffset()) {
+            return notAppended(
+                    Reason.OFFSET_MISMATCH,
+                    "log '" + name() + "' ends at offset " + endOffset() + "; the append expected "
+                            + item.expectedOffset(),
+                    endOffset());
+        }
+        return null;
+    }
+
+    /** {@code TransactionTable} has checked the epoch of a transactional batch. */
+    private @Nullable AppendOutcome checkProducer(AppendItem item, int version) {
+        OpenTransaction open = openTransaction(item.producerId());
+        if (item.transactional() != (open != null)) {
+            return notAppended(
+                    Reason.TRANSACTION_STATE,
+                    "producer " + item.producerId()
+                            + (open == null
+                                    ? " has no open transaction that includes log '" + name()
+                                            + "'; add the log to one first"
+                                    : " has an open transaction in log '" + name()
+                                            + "'; expected a transactional batch"),
+                    0);
+        }
+        int ranges = open == null ? 0 : open.offsets().size();
+        if (ranges > 0 && producers().get(item.producerId()) == null) {
+            // A retry of the transaction's first batch would look like the batch of a new producer.
+            return notAppended(
+                    Reason.OUT_OF_SEQUENCE,
+                    "log '" + name() + "' has too many producers, and has forgotten producer " + item.producerId()
+                            + " during its transaction",
+                    0);
+        }
+        AppendOutcome known = checkSequence(item, version);
+        return known != null || ranges < LogTransactions.MAX_RANGES
+                ? known
+                : notAppended(
+                        Reason.TRANSACTION_LIMIT,
+                        "the transaction has " + ranges + " separate ranges of offsets in log '" + name()
+                                + "', which is the maximum; commit more often",
+                        0);
+    }
+
+    /** Returns the outcome of an append that is not the next one of its producer, or null if it is. */
+    private @Nullable AppendOutcome checkSequence(AppendItem item, int version) {
+        Producers known = producers();
+        ProducerState producer = known.get(item.producerId());
+        int epochs = producer == null ? 1 : Integer.compareUnsigned(item.producerEpoch(), producer.epoch);
+        if (producer != null && epochs < 0) {
+            return notAppended(
+                    Reason.FENCED,
+                    "producer %016x of log '%s' is in epoch %s; epoch %s may no longer append"
+                            .formatted(
+                                    item.producerId(),
+                                    name(),
+                                    Integer.toUnsignedString(producer.epoch),
+                                    Integer.toUnsignedString(item.producerEpoch())),
+                    Integer.toUnsignedLong(producer.epoch));
+        }
+        if (producer == null && item.expectedOffset() == Command.ANY_SEQUENCE && version >= StateVersion.ANY_SEQUENCE) {
+            return null;
+        }
+        if (producer == null && !sealed && known.mayHaveForgotten(item.producerEpoch(), item.beganAt())) {
+            return notAppended(
+                    Reason.OUT_OF_SEQUENCE,
+                    "log '%s' does not know producer %016x, and may have forgotten it"
+                            .formatted(name(), item.producerId()),
+                    0);
+        }
+        long expected = producer == null || epochs > 0 ? 0 : producer.nextSequence;
+        if (item.sequence() == expected) {
+            return null;
+        }
+        if (producer != null && item.sequence() < expected) {
+            ProducerState.Accepted first = producer.find(item.sequence(), item.count());
+            if (first != null && mayRepeat(item, first)) {
+                return new Appended(first.offset(), first.offset() + first.count(), first.timestampMs(), true);
+            }
+        }
+        if (sealed) {
+            // Batches after one that was refused because of the seal are out of sequence, too. The producer needs to
+            // know about the seal.
+            return refusedAsSealed();
+        }
+        return notAppended(
+                Reason.OUT_OF_SEQUENCE,
+                "producer %016x of log '%s': found sequence %d, expected %d"
+                        .formatted(item.producerId(), name(), item.sequence(), expected),
+                expected);
+    }
+
+    /** The window also has the batches of earlier transactions, which may have been aborted. */
+    private boolean mayRepeat(AppendItem item, ProducerState.Accepted first) {
+        OpenTransaction open = openTransaction(item.producerId());
+        return open == null || open.offsets().next(first.offset()) == first.offset();
+    }
+
+    private NotAppended refusedAsSealed() {
+        return notAppended(Reason.LOG_SEALED, "log '" + name() + "' is sealed and accepts no more appends", 0);
+    }
+
+    /** Returns the outcome of a batch that was not appended only because another batch of its command was refused. */
+    public synchronized NotAppended abandoned() {
+        return notAppended(
+                Reason.ABORTED,
+                "nothing was appended to log '" + name() + "' because another log refused its batch",
+                0);
+    }
+
+    public synchronized boolean hasRecord(long offset) {
+        return offset >= startOffset() && compaction().removed().skip(offset) == offset;
+    }
+
+    public synchronized NotAppended notAppended(Reason reason, String message, long expected) {
+        return new NotAppended(new Rejection(reason, message, startOffset(), endOffset(), expected));
+    }
+
+    private @Nullable LogTransactions transactions() {
+        return extras == null ? null : extras.transactions;
+    }
+
+    public synchronized @Nullable OpenTransaction openTransaction(long producerId) {
+        LogTransactions open = transactions();
+        return open == null ? null : open.get(producerId);
+    }
+
+    public synchronized List<OpenTransaction> openTransactions() {
+        LogTransactions open = transactions();
+        return open == null ? List.of() : open.all();
+    }
+
+    synchronized long transactionBytes() {
+        LogTransactions open = transactions();
+        return open == null ? 0 : open.heapBytes();
+    }
+
+    /** See {@code LogStateMachine.stableOffset}. */
+    public synchronized long stableOffset() {
+        LogTransactions open = transactions();
+        return open == null ? endOffset() : Math.clamp(open.firstOffset(), startOffset(), endOffset());
+    }
+
+    public synchronized void join(OpenTransaction transaction) {
+        Extras own = extras();
+        if (own.transactions == null) {
+            own.transactions = new LogTransactions();
+        }
+        own.transactions.put(transaction);
+    }
+
+    /** Ends the transaction of a producer in this log and keeps its records. Returns their offsets. */
+    public synchronized OffsetRanges leave(long producerId) {
+        LogTransactions open = transactions();
+        if (open == null) {
+            return OffsetRanges.NONE;
+        }
+        OffsetRanges offsets = open.remove(producerId);
+        if (open.isEmpty()) {
+            extras().transactions = null;
+        }
+        return offsets;
+    }
+
+    /** Ends the transaction of a producer in this log and removes its records. See {@link #trim} for {@code dropped} and the result. */
+    public synchronized boolean abort(long producerId, Consumer<Chunk> dropped) {
+        OffsetRanges offsets = leave(producerId);
+        if (offsets.size() == 0) {
+            return false;
+        }
+        LiveOffsets before = liveOffsets();
+        OffsetRanges aborted = offsets.within(startOffset(), endOffset());
+        OffsetRanges gaps = aborted;
+        if (!sealed) { // the offset of Kafka's abort marker; the end of a sealed log must not move
+            gaps = gaps.union(
+                    new OffsetRanges.Builder().add(endOffset(), endOffset() + 1).build());
+            skipOffsets(1);
+            endWasHidden = false;
+        }
+        Compaction last = compaction();
+        extras().compaction = last.withRemoved(last.removed().union(gaps));
+        return remove(before, localOffset(), aborted, dropped);
+    }
+
+    /** Returns whether a commit has revealed records since the log reached its end offset. */
+    public synchronized boolean endWasHidden() {
+        return endWasHidden;
+    }
+
+    public synchronized void markEndAsHidden() {
+        endWasHidden = true;
+    }
+
+    /**
+     * Uses up one offset if {@link #endWasHidden}. A commit takes no offset, so a writer that expects the present end may have read the
+     * log before the commit or after it. Only a writer that has looked after the commit can know the new end.
+     */
+    public synchronized void leaveHiddenEnd() {
+        if (endWasHidden && !sealed && stableOffset() == endOffset()) {
+            skipTo(endOffset() + 1);
+        }
+    }
+
+    /** Returns why the command is refused, or null if it was applied. */
+    public synchronized @Nullable NotAppended skip(Command.SkipOffsets skip) {
+        if (skip.expectedEpoch() != writerEpoch()) {
+            return notAppended(
+                    Reason.FENCED,
+                    "log '" + name() + "' has writer epoch " + writerEpoch() + "; the import expected "
+                            + skip.expectedEpoch(),
+                    writerEpoch());
+        }
+        if (skip.fromOffset() != endOffset()) {
+            return notAppended(
+                    Reason.OFFSET_MISMATCH,
+                    "log '" + name() + "' ends at offset " + endOffset() + "; the import expected " + skip.fromOffset(),
+                    endOffset());
+        }
+        if (skip.toOffset() > endOffset()) {
+            if (sealed) {
+                return refusedAsSealed();
+            }
+            skipTo(skip.toOffset());
+        }
+        extras().writerEpoch = skip.newEpoch();
+        return null;
+    }
+
+    private void skipTo(long offset) {
+        Compaction last = compaction();
+        OffsetRanges gap = new OffsetRanges.Builder().add(endOffset(), offset).build();
+        extras().compaction = last.withRemoved(last.removed().union(gap));
+        skipOffsets(offset - endOffset());
+        endWasHidden = false;
+    }
+
+    /** Marks the log as deleted, with the time of the first sweep that has found it so. */
+    public synchronized void markDeleted(long sweptMs) {
+        extras().deletedMs = sweptMs;
+        deleted = true;
+    }
+
+    public synchronized long deletedMs() {
+        return extras().deletedMs;
+    }
+
+    public synchronized void seal() {
+        sealed = true;
+    }
+
+    /**
+     * Removes the records below {@code offset}, which must not be beyond the end of the log.
+     *
+     * @param dropped is given the batches that leave the heap
+     * @return whether the log has pending removals now, and had none before
+     */
+    public synchronized boolean trim(long offset, Consumer<Chunk> dropped) {
+        if (offset <= startOffset()) {
+            return false;
+        }
+        LiveOffsets before = liveOffsets();
+        if (extras != null) {
+            extras.compaction = extras.compaction.within(offset, endOffset());
+            extras.archived = extras.archived.trim(offset);
+        }
+        return releaseBefore(offset, before, dropped);
+    }
+
+    private boolean releaseBefore(long offset, LiveOffsets before, Consumer<Chunk> dropped) {
+        return offset > localOffset()
+                && remove(
+                        before,
+                        offset,
+                        new OffsetRanges.Builder().add(localOffset(), offset).build(),
+                        dropped);
+    }
+
+    public synchronized Extents archived() {
+        return extras == null ? Extents.NONE : extras.archived;
+    }
+
+    /** Returns whether an extent continues the archived part or replaces whole extents of it, and so leaves no hole. */
+    public synchronized boolean accepts(Extent extent) {
+        return extent.fromOffset() <= localOffset()
+                && extent.toOffset() > startOffset()
+                && extent.toOffset() <= (policy().archives() ? stableOffset() : localOffset())
+                && !archived().isSplitBy(extent.fromOffset())
+                && !archived().isSplitBy(extent.toOffset());
+    }
+
+    /** Adds an extent that the log {@link #accepts}, and releases its local batches as {@link #trim} does. */
+    public synchronized boolean archive(Extent extent, Consumer<Chunk> dropped) {
+        extras().archived = archived().with(extent, startOffset());
+        return releaseBefore(extent.toOffset(), liveOffsets(), dropped);
+    }
+
+    /** Returns the time before which certainly no batch is due to be archived. Reads no file. */
+    public synchronized long archiveDueMs(Rewinds rewinds) {
+        LogPolicy policy = policy();
+        if (policy.keepLocalBytes() > 0 && mostLocalBytes() > policy.keepLocalBytes()) {
+            return Long.MIN_VALUE;
+        }
+        return policy.keepLocalMs() > 0 && firstTimestampMs() != Long.MAX_VALUE
+                ? Compaction.after(rewinds.visible(firstTimestampMs()) + 1, policy.keepLocalMs())
+                : DueLogs.NEVER;
+    }
+
+    /** Includes the batches of pending removals. */
+    private long mostLocalBytes() {
+        return bytesInHeap() + (filed == null ? 0 : filed.bytes());
+    }
+
+    private boolean remove(LiveOffsets before, long start, OffsetRanges offsets, Consumer<Chunk> dropped) {
+        boolean had = hasPendingRemovals();
+        remove(before, new LiveOffsets(start, compaction().removed()), offsets, dropped);
+        return !had && hasPendingRemovals();
+    }
+
+    private LiveOffsets liveOffsets() {
+        return new LiveOffsets(localOffset(), compaction().removed());
+    }
+
+    private boolean hasPendingRemovals() {
+        return filed != null && !filed.pending().isEmpty();
+    }
+
+    /** Returns the offsets whose batches are live, or belong to a pending removal. The files must keep both. */
+    public synchronized LiveOffsets uncountedOffsets() {
+        return filed == null || filed.pending().isEmpty()
+                ? liveOffsets()
+                : filed.pending().getFirst().before();
+    }
+
+    /** Records a step on the first pending removal. Returns whether more is pending. */
+    public synchronized boolean counted(FiledBatches.Counted step) {
+        filed = Objects.requireNonNull(filed).after(step);
+        return hasPendingRemovals();
+    }
+
+    /** Replaces the figures of the batches in files, unless a command has changed them meanwhile. Returns whether it has. */
+    @SuppressWarnings("ReferenceEquality") // each change creates a new object
+    public synchronized boolean replaceFiled(@Nullable FiledBatches expected, @Nullable FiledBatches counted) {
+        if (filed != expected) {
+            return false;
+        }
+        filed = counted;
+        return true;
+    }
+
+    /** To be called before a file is replaced with one that may lack the batches of pending removals. */
+    public synchronized void recountIfPending() {
+        if (filed != null && !filed.pending().isEmpty()) {
+            filed = filed.recounting(liveOffsets(), heapOffset());
+        }
+    }
+
+    /** Counts the pending removals of a {@link #copy}. */
+    public synchronized void finishRemovals(IndexFiles files) {
+        if (hasPendingRemovals()) {
+            LogBatches batches = batches(files);
+            batches.finishRemovals();
+            filed = batches.index().filed;
+        }
+    }
+
+    public synchronized void alter(LogSettings settings) {
+        if (extras != null || !settings.equals(LogSettings.KEEP_ALL)) {
+            extras().settings = settings;
+        }
+    }
+
+    public synchronized void configure(Map<Setting, Long> changes) {
+        alter(LogPolicy.changed(settings(), changes));
+        LogPolicy changed = policy().with(changes);
+        if (changed.keepDeletesMs() != policy().keepDeletesMs()
+                || changed.minCompactionLagMs() != policy().minCompactionLagMs()) {
+            forgetExpiry();
+        }
+        if (!changed.equals(policy())) {
+            extras().policy = changed;
+        }
+    }
+
+    /** Gives a new log the settings and the policy of another one. */
+    public synchronized void configureLike(LogState other) {
+        alter(other.settings());
+        if (!other.policy().equals(LogPolicy.NONE)) {
+            extras().policy = other.policy();
+        }
+    }
+
+    public synchronized String attributes() {
+        return extras == null ? "" : extras.attributes;
+    }
+
+    public synchronized void setAttributes(String attributes) {
+        if (!attributes.equals(attributes())) {
+            extras().attributes = attributes;
+        }
+    }
+
+    /** Adjusts the times that are not timestamps of the index. */
+    public synchronized void rewind(Rewinds.Step step) {
+        if (extras != null) {
+            extras.cursors.rewind(step);
+            forgetExpiry();
+        }
+    }
+
+    /** Makes a compaction due, because records may now expire earlier than the last one has found. */
+    private void forgetExpiry() {
+        Compaction last = compaction();
+        if (last.expiresMs() != Compaction.NEVER) {
+            extras().compaction =
+                    new Compaction(last.removed(), last.cleanOffset(), last.timestampMs(), 0, last.holds());
+        }
+    }
+
+    public synchronized LogPolicy policy() {
+        return extras == null ? LogPolicy.NONE : extras.policy;
+    }
+
+    public synchronized Compaction compaction() {
+        return extras == null ? Compaction.NONE : extras.compaction;
+    }
+
+    /** Applies a compaction. The parameter and the result are those of {@link #trim}. */
+    public synchronized boolean compact(Compaction next, Consumer<Chunk> dropped) {
+        LiveOffsets before = liveOffsets();
+        Compaction within = next.within(startOffset(), stableOffset());
+        extras().compaction = compaction().then(within);
+        return remove(before, localOffset(), within.removed(), dropped);
+    }
+
+    /** See {@link Compaction#dueMs}. */
+    public synchronized long compactionDueMs(long nowMs) {
+        return policy().compactByKey() ? compaction().dueMs(startOffset(), endOffset(), nowMs) : DueLogs.NEVER;
+    }
+
+    /** Returns the time before which the settings certainly require neither a trim nor a seal. Reads no file. */
+    public synchronized long retentionDueMs(Rewinds rewinds) {
+        LogSettings settings = settings();
+        if ((settings.maxRecords() > 0 && endOffset() - startOffset() > settings.maxRecords())
+                || (settings.maxBytes() > 0 && mostLocalBytes() + archived().storedBytes() > settings.maxBytes())) {
+            return Long.MIN_VALUE;
+        }
+        long firstMs = archived().isEmpty()
+                ? firstTimestampMs()
+                : archived().list().getFirst().batches().firstMs();
+        boolean ages = settings.maxAgeMs() > 0 && firstMs != Long.MAX_VALUE;
+        return Math.min(
+                ages ? Compaction.after(rewinds.visible(firstMs) + 1, settings.maxAgeMs()) : DueLogs.NEVER,
+                sealDueMs(rewinds));
+    }
+
+    private long sealDueMs(Rewinds rewinds) {
+        long idleMs = settings().idleSealMs();
+        return sealed || idleMs == 0
+                ? DueLogs.NEVER
+                : Compaction.after(rewinds.visible(Math.max(createdMs, lastTimestampMs())), idleMs);
+    }
+
+    public synchronized LogBatches batches(IndexFiles files) {
+        return new LogBatches(
+                info(), stableOffset(), settings(), compaction(), archived(), new BatchIndex(this), files);
+    }
+
+    /** Returns a copy of the batches, or null if none is in the heap. */
+    public synchronized @Nullable BatchIndex copyIfInHeap() {
+        return hasBatchesInHeap() ? new BatchIndex(this) : null;
+    }
+
+    /** Returns false if the log certainly has no live batch from {@code fromLsn} up to, but not including, {@code toLsn}. */
+    public synchronized boolean overlaps(long fromLsn, long toLsn) {
+        return firstLsn() < toLsn && lastLsn() >= fromLsn;
+    }
+
+    /** Sets the writer epoch. Returns false if the log already has a higher one. */
+    public synchronized boolean fence(long epoch) {
+        if (epoch < writerEpoch()) {
+            return false;
+        }
+        extras().writerEpoch = epoch;
+        return true;
+    }
+
+    public synchronized long writerEpoch() {
+        return extras == null ? Command.NO_EPOCH : extras.writerEpoch;
+    }
+
+    /** Sets a cursor, or removes it if {@code offset} is {@link Command#NO_CURSOR}. Returns false if there are too many. */
+    public synchronized boolean commitCursor(String cursor, long offset) {
+        if (offset == Command.NO_CURSOR) {
+            if (extras != null) {
+                extras.cursors.remove(cursor);
+            }
+            return true;
+        }
+        Cursors own = extras().cursors;
+        if (!own.hasRoomFor(cursor, 0)) {
+            return false;
+        }
+        own.put(cursor, CursorState.at(offset));
+        return true;
+    }
+
+    private Extras extras() {
+        Extras own = extras;
+        if (own == null) {
+            own = new Extras();
+            extras = own;
+        }
+        return own;
+    }
+
+    public synchronized LogSettings settings() {
+        return extras == null ? LogSettings.KEEP_ALL : extras.settings;
+    }
+
+    /**
+     * Returns the offset to which the log must be trimmed according to its settings; its start if nothing is due.
+     *
+     * @param withinLimits the result of {@link LogBatches#offsetWithinLimits}
+     * @param skipsGaps see {@code LogStateMachine.retentionSkipsGaps}
+     */
+    public synchronized long dueOffset(long withinLimits, boolean skipsGaps) {
+        long due = Math.clamp(withinLimits, startOffset(), endOffset());
+        if (settings().maxRecords() > 0) {
+            // In a log that is compacted by key, the limit is defined in offsets.
+            OffsetRanges gaps =
+                    skipsGaps && !policy().compactByKey() ? compaction().removed() : OffsetRanges.NONE;
+            due = Math.max(due, gaps.countBack(stableOffset(), settings().maxRecords()));
+        }
+        due = Math.min(due, stableOffset()); // readers have not had a chance to see the records from there on
+        // Records that a compaction has removed may be younger than the limits, and readers can pass them.
+        return compaction().removed().skipBack(due);
+    }
+
+    public synchronized boolean dueToBeSealed(long nowMs, Rewinds rewinds) {
+        long idleMs = settings().idleSealMs();
+        return !sealed && idleMs > 0 && nowMs - rewinds.visible(Math.max(createdMs, lastTimestampMs())) >= idleMs;
+    }
+
+    synchronized long firstNeeded() {
+        return firstLsn();
+    }
+
+    /** Returns the producers, or a copy if they are packed. For the applying thread only. */
+    public synchronized Producers producers() {
+        return producers != null
+                ? producers
+                : packedProducers != null ? ProducerCodec.unpack(packedProducers) : new Producers();
+    }
+
+    /** Restores the state of the log from an image, after its batches were added. Name and id are already set. */
+    public synchronized void restore(
+            LogDetails details, Map<String, CursorState> cursors, @Nullable Producers producers) {
+        LogInfo info = details.info();
+        restore(info.startOffset(), info.endOffset(), info.lastAppendMs());
+        sealed = info.sealed();
+        alter(details.settings());
+        if (details.writerEpoch() != Command.NO_EPOCH) {
+            extras().writerEpoch = details.writerEpoch();
+        }
+        cursors.forEach((name, cursor) -> extras().cursors.put(name, cursor));
+        this.producers = producers;
+        pack();
+    }
+
+    public synchronized void restoreArchived(Extents archived) {
+        extras().archived = archived;
+        restore(Math.max(localOffset(), archived.endOffset()), endOffset(), lastTimestampMs());
+    }
+
+    public synchronized void restorePolicy(LogPolicy policy, Compaction compaction) {
+        extras().policy = policy;
+        extras().compaction = compaction;
+    }
+}
