@@ -5,6 +5,7 @@ import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPac
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.fields;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
 import com.tngtech.archunit.core.importer.ImportOption;
@@ -124,6 +125,32 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAnyPackage(
                     "io.walnut.wal", "io.walnut.wal.internal..", "io.walnut.wal.recovery..", "io.walnut.wal.tool..");
+
+    @ArchTest
+    static final ArchRule thePackagesOfNamedLogsPointOneWay = layeredArchitecture()
+            .consideringOnlyDependenciesInLayers()
+            .layer("machine")
+            .definedBy("..logs.machine")
+            .layer("image")
+            .definedBy("..logs.image")
+            .layer("state")
+            .definedBy("..logs.state")
+            .layer("command and index")
+            .definedBy("..logs.command", "..logs.index")
+            .layer("values")
+            .definedBy("..logs", "..logs.archive", "..logs.gaps")
+            .whereLayer("machine")
+            .mayNotBeAccessedByAnyLayer()
+            .whereLayer("image")
+            .mayOnlyBeAccessedByLayers("machine")
+            .whereLayer("state")
+            .mayOnlyBeAccessedByLayers("machine", "image")
+            .whereLayer("command and index")
+            .mayOnlyBeAccessedByLayers("machine", "image", "state");
+
+    @ArchTest
+    static final ArchRule commandsAndTheIndexAreIndependent =
+            slices().matching("..logs.(command|index)").should().notDependOnEachOther();
 
     @ArchTest
     static final ArchRule onlyTheStorageTouchesFiles = noClasses()

@@ -82,7 +82,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The index of all named logs: their state, and the locations of their batches in the WAL. One thread applies commands, which
+ * The state machine of all named logs, with the index of the locations of their batches in the WAL. One thread applies commands, which
  * does no I/O; any thread may read at the same time.
  *
  * <p>By itself, the index keeps everything in the heap. With an {@link IndexMaintenance}, and from {@link StateVersion#INDEX_FILES} on, all
@@ -880,11 +880,6 @@ public final class LogStateMachine implements LogSeries.Logs {
         return ids;
     }
 
-    /** Returns the ids of the logs that {@link Expire} would change at a time. */
-    public List<Long> dueToExpire(long nowMs) {
-        return dueLogs(nowMs).stream().map(Retain.Due::logId).toList();
-    }
-
     /**
      * Returns the commands that trim and seal the logs as their settings require at a time, each for up to {@code logsPerCommand}
      * logs. Unlike those of {@link #due}, they have no effect on a log whose settings are changed before they are applied.
@@ -904,7 +899,7 @@ public final class LogStateMachine implements LogSeries.Logs {
     }
 
     /** Reads files only for the logs that have something to trim. */
-    private List<Retain.Due> dueLogs(long nowMs) {
+    List<Retain.Due> dueLogs(long nowMs) {
         Rewinds times = rewinds;
         List<Retain.Due> due = new ArrayList<>();
         for (long id : retention.search(nowMs, times, log -> log.retentionDueMs(times))) {

@@ -186,8 +186,10 @@ class KeyStateTest {
         assertThat(index.firstAppendsToStore(1, 1).getFirst().firstOffset()).isEqualTo(2);
         assertThat(index.list("", "", 10)).extracting(LogInfo::name).containsExactly("a", "b");
         assertThat(apply(new Command.Delete(internal.name(), internal.id()))).isInstanceOf(Result.Rejected.class);
-        assertThat(index.dueToExpire(nowMs + WINDOW_MS)).isEmpty();
-        assertThat(index.dueToExpire(nowMs + 2 * WINDOW_MS)).containsExactly(internal.id());
+        assertThat(index.dueLogs(nowMs + WINDOW_MS)).isEmpty();
+        assertThat(index.dueLogs(nowMs + 2 * WINDOW_MS))
+                .extracting(Command.Retain.Due::logId)
+                .containsExactly(internal.id());
     }
 
     @Test

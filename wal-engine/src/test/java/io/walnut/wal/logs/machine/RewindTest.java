@@ -67,8 +67,10 @@ class RewindTest {
         apply(new Command.Rewind(NOW));
 
         assertThat(index.describe("idle").orElseThrow().createdMs()).isEqualTo(NOW);
-        assertThat(index.dueToExpire(NOW + HOUR - 1)).isEmpty();
-        assertThat(index.dueToExpire(NOW + HOUR)).containsExactly(2L);
+        assertThat(index.dueLogs(NOW + HOUR - 1)).isEmpty();
+        assertThat(index.dueLogs(NOW + HOUR))
+                .extracting(Command.Retain.Due::logId)
+                .containsExactly(2L);
     }
 
     @Test
