@@ -6,9 +6,9 @@ import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.workload.Scene;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
@@ -45,7 +45,7 @@ final class FinalChecks {
 
     static void afterDeletion(Scene scene) throws IOException {
         for (SimulatedNode node : scene.group.nodes) {
-            LogIndex state =
+            LogStateMachine state =
                     node.running().orElseThrow().member().logs().pages().index();
             node.takeSnapshot();
             check(state.heapUsage().bytes() == 0, "the heap ends empty", () -> node.id + " " + state.heapUsage());

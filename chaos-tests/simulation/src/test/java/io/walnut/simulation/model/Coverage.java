@@ -1,6 +1,6 @@
 package io.walnut.simulation.model;
 
-import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.command.Command;
 import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.HashSet;

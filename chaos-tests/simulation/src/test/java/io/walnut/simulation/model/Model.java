@@ -4,14 +4,14 @@ import static io.walnut.node.simulation.Violation.check;
 
 import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.simulation.Violation;
-import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
-import io.walnut.wal.logs.LogSeries;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -34,7 +34,7 @@ public final class Model {
     /** How far wrong clocks may have moved a time. */
     public long clockSlackMs;
 
-    final LogIndex replica = new LogIndex();
+    final LogStateMachine replica = new LogStateMachine();
     long nowMs;
     private final NavigableMap<Long, ModelLog> logs = new TreeMap<>();
     private final ModelTransactions transactions = new ModelTransactions(this);
@@ -309,7 +309,7 @@ public final class Model {
 
     /** The command is null if it was rejected. */
     private void compare(ModelLog log, Command command) {
-        LogIndex.Span span = replica.span(log.id, 0, 0)
+        LogStateMachine.Span span = replica.span(log.id, 0, 0)
                 .orElseThrow(() -> new Violation("a log stays until it is deleted", log.name));
         check(
                 span.log().startOffset() >= log.start && span.log().endOffset() >= log.end,

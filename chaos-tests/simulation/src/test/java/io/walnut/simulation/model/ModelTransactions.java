@@ -2,10 +2,10 @@ package io.walnut.simulation.model;
 
 import static io.walnut.node.simulation.Violation.check;
 
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.command.Command;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;

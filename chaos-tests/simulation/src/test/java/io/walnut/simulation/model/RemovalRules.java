@@ -2,10 +2,10 @@ package io.walnut.simulation.model;
 
 import static io.walnut.node.simulation.Violation.check;
 
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayList;
 import java.util.HashMap;
