@@ -245,7 +245,7 @@ class ForgetfulDiskTest {
         cluster.stop(victim);
         Path file = cluster.groupDirectory(victim).resolve("votes");
         byte[] newer = Files.readAllBytes(file);
-        newer[7]++;
+        newer[7] = '3';
         CRC32C crc = new CRC32C();
         crc.update(newer, 4, newer.length - 4);
         ByteBuffer.wrap(newer).order(ByteOrder.LITTLE_ENDIAN).putInt((int) crc.getValue());
