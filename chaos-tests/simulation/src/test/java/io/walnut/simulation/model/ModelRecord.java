@@ -29,6 +29,7 @@ public final class ModelRecord {
     public long removedIndex = NEVER;
     public Removal removal;
     public boolean open;
+    long compactedMs;
 
     /** Until when a reader that builds a table may still have it. */
     long inTablesUntilMs;

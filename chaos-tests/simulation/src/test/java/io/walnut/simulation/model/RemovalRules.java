@@ -24,7 +24,11 @@ record RemovalRules(Model model) {
                 check(
                         record.visibleIndex != ModelRecord.NEVER
                                 && (retention
-                                        ? mayExpire(record)
+                                        ? mayExpire(
+                                                record,
+                                                command instanceof Command.Retain retain
+                                                        ? retain.timestampMs()
+                                                        : model.nowMs)
                                         : command instanceof Command.Compact && mayCompact(record)),
                         "each removal has a reason",
                         () -> record + " is gone; the settings are " + log.settings);
@@ -55,14 +59,17 @@ record RemovalRules(Model model) {
         }
     }
 
-    private boolean mayExpire(ModelRecord record) {
+    /** A compaction may overtake the command. The log then ends up as if retention had come first. */
+    private boolean mayExpire(ModelRecord record, long decidedMs) {
         ModelLog log = record.log;
         long stable = log.stableOffset();
         List<ModelRecord> rest = log.live()
                 .filter(other -> other.offset >= record.offset && other.offset < stable)
                 .toList();
         Map<Long, Integer> batches = new HashMap<>();
-        rest.forEach(other -> batches.put(other.batchOffset, other.batchBytes));
+        log.records.subMap(record.offset, stable).values().stream()
+                .filter(other -> other.isLive() || other.compactedMs + model.clockSlackMs >= decidedMs)
+                .forEach(other -> batches.put(other.batchOffset, other.batchBytes));
         boolean countsOffsets = log.isCompacted() || model.version() < StateVersion.INDEX_FILES;
         long ageMs = log.setting(Setting.MAX_AGE_MS);
         return (ageMs > 0 && model.mayHaveReached(record.appendedMs + ageMs))
@@ -98,11 +105,13 @@ record RemovalRules(Model model) {
     private void compacted(ModelRecord record, long beganMs) {
         ModelLog log = record.log;
         String key = record.payload.key();
+        record.compactedMs = model.nowMs;
         if (record.payload.value() != null && model.version() >= StateVersion.DELETE_HOLDS) {
             record.inTablesUntilMs = Math.min(record.expiresMs(), beganMs + log.settingOrDay(Setting.KEEP_DELETES_MS));
         }
         if (key != null && !isSuperseded(record)) {
-            for (ModelRecord older : log.records.headMap(record.offset).values()) {
+            for (ModelRecord older :
+                    log.records.subMap(log.start, record.offset).values()) {
                 if (key.equals(older.payload.key())) {
                     check(
                             !older.isLive() || older.payload.value() == null,
