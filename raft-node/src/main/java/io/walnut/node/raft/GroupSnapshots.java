@@ -77,7 +77,7 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     /** After a start or an installation, the member needs a moment to find out whether it lacks entries. */
     private void awaitCheckOfGaps() throws IOException, InterruptedException {
         long begin = System.nanoTime();
-        while (storage.damage().uncheckedLogs().get() > 0) {
+        while (storage.damage().uncheckedLogs() > 0) {
             if (System.nanoTime() - begin > TimeUnit.SECONDS.toNanos(20)) {
                 throw new IOException("it is still checking its log; try again later");
             }
@@ -89,7 +89,7 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     private void requireWhole(long findingsBefore) throws WalCorruptException {
         requireIndex();
         Damage damage = storage.damage();
-        if (damage.uncheckedLogs().get() > 0 || damage.places() > 0 || damage.findings() != findingsBefore) {
+        if (damage.uncheckedLogs() > 0 || damage.places() > 0 || damage.findings() != findingsBefore) {
             throw new WalCorruptException(
                     "its log lacks entries; ask another node, or wait for the repair. If 'walnut cluster damage'"
                             + " lists them as lost, run 'walnut cluster accept-loss' first");

@@ -16,6 +16,7 @@ import io.walnut.node.raft.storage.TermHistory;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.node.read.AcceptedLossException;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalOptions;
@@ -145,9 +146,27 @@ public final class GroupStorage implements StateStorage {
      *
      * @param history returns the id that distinguishes this group from others with the same cluster id
      */
-    void startMaintenance(RaftServer.Division division, Supplier<String> history, LongSupplier freeBytes) {
-        maintenance.start(new MemberStore(
-                division, state, snapshots, terms, directory, walOptions.segmentBytes(), history, pressure(freeBytes)));
+    void startMaintenance(
+            RaftServer.Division division,
+            Supplier<String> history,
+            LongSupplier freeBytes,
+            Consumer<Throwable> onBroken) {
+        WalRaftLog open = log;
+        if (open != null) {
+            maintenance.start(
+                    new MemberStore(
+                            new DivisionMember(division),
+                            open,
+                            state,
+                            snapshots,
+                            terms,
+                            directory,
+                            walOptions.segmentBytes(),
+                            history,
+                            pressure(freeBytes)),
+                    Environment.system(),
+                    onBroken);
+        }
     }
 
     /** Returns the version of the state that these files need, including a switch that is not applied yet. Does not block. */

@@ -15,7 +15,6 @@ import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
-import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -160,10 +159,7 @@ public final class Cleaner {
         if (store.pressure().isCritical()) {
             return applied;
         }
-        long everywhere = store.division().getCommitInfos().stream()
-                .mapToLong(CommitInfoProto::getCommitIndex)
-                .min()
-                .orElse(applied);
+        long everywhere = store.raft().committedEverywhere();
         return Math.clamp(everywhere, applied - FollowerRetention.PRESERVED_ENTRIES, applied);
     }
 
@@ -210,7 +206,7 @@ public final class Cleaner {
         long bytes = Math.max(0, oldBytes - bytesOf(from, to));
         rewrites++;
         freed.addAndGet(bytes);
-        LOG.info("node={} {} lsn={}..{} freed={}", store.division().getId(), how, from, to, bytes);
+        LOG.info("node={} {} lsn={}..{} freed={}", store.raft().id(), how, from, to, bytes);
     }
 
     private long bytesOf(long from, long to) {

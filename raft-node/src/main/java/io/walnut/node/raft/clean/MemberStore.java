@@ -9,18 +9,14 @@ import io.walnut.wal.Wal;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.server.protocol.TermIndex;
-import org.apache.ratis.util.IOUtils;
-import org.apache.ratis.util.TimeDuration;
 
 /** What cleaning and repairs use of a running member. */
 public record MemberStore(
-        RaftServer.Division division,
+        RaftMember raft,
+        WalRaftLog log,
         ReplicatedState state,
         SnapshotStore snapshots,
         TermHistory terms,
@@ -28,9 +24,6 @@ public record MemberStore(
         long segmentBytes,
         Supplier<String> history,
         SpacePressure pressure) {
-    public WalRaftLog log() {
-        return (WalRaftLog) division.getRaftLog();
-    }
 
     public Wal wal() {
         return log().wal();
@@ -41,7 +34,7 @@ public record MemberStore(
     }
 
     public long applied() {
-        return division.getStateMachine().getLastAppliedTermIndex().getIndex();
+        return raft.applied();
     }
 
     /** Returns the last index of the latest snapshot, or -1. */
@@ -62,10 +55,7 @@ public record MemberStore(
 
     /** Takes a snapshot of the present state and deletes the older ones, which need entries that are dead by now. */
     public long replaceSnapshots() throws IOException {
-        long index = IOUtils.getFromFuture(
-                Objects.requireNonNull(Applier.of(division)).takeSnapshot(),
-                () -> "a snapshot",
-                TimeDuration.ONE_MINUTE);
+        long index = raft.takeSnapshot();
         snapshots.keepLatest();
         return index;
     }

@@ -45,9 +45,20 @@ public final class DamagedStart {
     private final Path directory;
     private final WalOptions options;
     private final SnapshotStore snapshots;
+    private final Opener opener;
     private boolean rebuilt;
 
+    /** Lets the simulation put the WAL on a storage that fails. */
+    interface Opener {
+        Wal open(Path directory, WalOptions options) throws IOException;
+    }
+
     public DamagedStart(Path group, WalOptions options, SnapshotStore snapshots) {
+        this(group, options, snapshots, Wal::open);
+    }
+
+    DamagedStart(Path group, WalOptions options, SnapshotStore snapshots, Opener opener) {
+        this.opener = opener;
         this.group = group;
         this.directory = group.resolve("wal");
         this.options = options;
@@ -66,9 +77,9 @@ public final class DamagedStart {
                 .map(members -> isAlone(self, ProtoUtils.toRaftPeers(members.getPeersList())))
                 .orElseGet(() -> isAlone(self, configured));
         damage.setRepairable(!alone);
-        damage.uncheckedLogs().incrementAndGet();
+        damage.logOpened();
         if (alone) {
-            return Wal.open(directory, options);
+            return opener.open(directory, options);
         }
         try {
             Wal wal = fitToSnapshot(salvage());
@@ -78,18 +89,18 @@ public final class DamagedStart {
             return wal;
         } catch (WalCorruptException e) {
             setAllAside(e);
-            return Wal.open(directory, options);
+            return opener.open(directory, options);
         }
     }
 
     /** The only voter can never catch up with another leader, so it must not give up entries or its vote. */
-    static boolean isAlone(RaftPeerId self, Collection<RaftPeer> voters) {
+    private static boolean isAlone(RaftPeerId self, Collection<RaftPeer> voters) {
         return voters.stream().map(RaftPeer::getId).toList().equals(List.of(self));
     }
 
     private Wal salvage() throws IOException {
         try {
-            return Wal.open(directory, options);
+            return opener.open(directory, options);
         } catch (WalCorruptException e) {
             LOG.warn("repairing the log: {}", e.getMessage());
             RecoveryReport report = e.report().orElse(null);
@@ -104,7 +115,7 @@ public final class DamagedStart {
             if (report.segments().stream().anyMatch(DamagedStart::hidesTheEnd)) {
                 LostEntryDetector.forfeitVote(group);
             }
-            return Wal.open(
+            return opener.open(
                     directory,
                     options.withRecovery(options.recovery().withOnCorruption(RecoveryPolicy.OnCorruption.QUARANTINE)));
         }

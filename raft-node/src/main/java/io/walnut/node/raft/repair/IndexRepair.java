@@ -15,9 +15,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
-import java.util.concurrent.CancellationException;
-import java.util.concurrent.Future;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntConsumer;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.slf4j.Logger;
@@ -35,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * <p>While a file is lost, the node neither cleans nor repairs the segments whose live entries it cannot determine. If the file is
  * missing, or a trim or compaction has removed some of its batches, the node may be unable to take snapshots.
  */
-final class IndexRepair {
+final class IndexRepair implements Job {
     /** The name of the request, with its version. */
     static final String NAME = "batches-1";
 
@@ -48,22 +45,43 @@ final class IndexRepair {
     /** An attempt may write most of a large file before it fails, so the next one waits at least this many times as long. */
     private static final int PAUSE_FACTOR = 9;
 
+    private sealed interface State {}
+
+    /** No attempt has failed, so a lost file is rebuilt at once. */
+    private record Ready() implements State {}
+
+    /** The last attempt could not rebuild these files. */
+    private record Retrying(List<String> files, long pauseNanos, long at) implements State {}
+
     private final MemberStore store;
     private final OtherMembers others;
-    private final Future<?> stopped;
+    private final JobClock clock;
+    private final SnapshotJob snapshots;
+    private final Runnable onRebuilt;
     private final Queue<String> unverified = new ArrayDeque<>();
 
-    /** The files that the last attempt could not rebuild. */
-    private List<String> failed = List.of();
-
+    private State state = new Ready();
     private int attempts;
-    private long retryNanos;
-    private long retryAt;
 
-    IndexRepair(MemberStore store, OtherMembers others, Future<?> stopped) {
+    IndexRepair(MemberStore store, OtherMembers others, JobClock clock, SnapshotJob snapshots, Runnable onRebuilt) {
         this.store = store;
         this.others = others;
-        this.stopped = stopped;
+        this.clock = clock;
+        this.snapshots = snapshots;
+        this.onRebuilt = onRebuilt;
+    }
+
+    @Override
+    public void step(long now) throws IOException {
+        String suspect = store.snapshots().takeSuspectedIndexFile().orElse(null);
+        if (suspect != null) { // a follower waits for it
+            verify(suspect, _ -> {});
+            snapshots.filesChanged();
+        }
+        List<String> lost = files(store).map(IndexMaintenance::lostFiles).orElse(List.of());
+        if (!(state instanceof Retrying retry && retry.files.containsAll(lost) && now < retry.at)) {
+            rebuildLost();
+        }
     }
 
     /** Returns the maintenance of the member's index files. Empty until the state has a version with index files. */
@@ -112,7 +130,7 @@ final class IndexRepair {
     }
 
     /** Verifies a file and its copy, and repairs them from each other. */
-    void verify(String name, IntConsumer pace) throws IOException {
+    private void verify(String name, IntConsumer pace) throws IOException {
         IndexMaintenance files = files(store).orElse(null);
         if (files != null) {
             files.verify(name, pace);
@@ -123,15 +141,14 @@ final class IndexRepair {
         }
     }
 
-    /** Tries to rebuild the lost files, if that is due. Returns whether one was rebuilt. */
-    boolean rebuildLost(boolean now) {
+    /** Tries to rebuild the lost files. */
+    void rebuildLost() {
         IndexMaintenance files = files(store).orElse(null);
         List<String> lost = files == null ? List.of() : files.lostFiles();
-        long begin = System.nanoTime();
-        boolean repeated = failed.containsAll(lost);
-        if (files == null || lost.isEmpty() || (repeated && !now && begin - retryAt < 0)) {
-            return false;
+        if (files == null || lost.isEmpty()) {
+            return;
         }
+        long begin = clock.now();
         List<String> left = new ArrayList<>();
         Members members = new Members();
         for (String name : lost) {
@@ -142,16 +159,21 @@ final class IndexRepair {
                 left.add(name);
                 LOG.warn(
                         "node={} cannot rebuild the index file {}: {}",
-                        store.division().getId(),
+                        store.raft().id(),
                         name,
                         e.getMessage());
             }
         }
-        failed = left;
-        retryNanos = repeated ? Math.min(2 * retryNanos, LONGEST_RETRY.toNanos()) : FIRST_RETRY.toNanos();
-        long end = System.nanoTime();
-        retryAt = end + Math.max(retryNanos, PAUSE_FACTOR * (end - begin));
-        return left.size() < lost.size();
+        long pause = state instanceof Retrying retry && retry.files.containsAll(lost)
+                ? Math.min(2 * retry.pauseNanos, LONGEST_RETRY.toNanos())
+                : FIRST_RETRY.toNanos();
+        long end = clock.now();
+        state = left.isEmpty()
+                ? new Ready()
+                : new Retrying(left, pause, end + Math.max(pause, PAUSE_FACTOR * (end - begin)));
+        if (left.size() < lost.size()) {
+            onRebuilt.run();
+        }
     }
 
     /** The other members, for one attempt. */
@@ -184,16 +206,13 @@ final class IndexRepair {
 
         @Override
         public void awaitApplied(long lsn) throws IOException {
-            long begin = System.nanoTime();
+            long begin = clock.now();
             while (store.applied() < lsn) {
-                if (stopped.isDone()) {
-                    throw new CancellationException();
-                }
-                if (System.nanoTime() - begin > CATCH_UP.toNanos()) {
+                if (clock.now() - begin > CATCH_UP.toNanos()) {
                     throw new IOException("this node has applied entry " + store.applied() + ", and needs entry " + lsn
                             + " to use the batches of another member");
                 }
-                LockSupport.parkNanos(POLL.toNanos());
+                clock.waitUntil(clock.now() + POLL.toNanos());
             }
         }
     }

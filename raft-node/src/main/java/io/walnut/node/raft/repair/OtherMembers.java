@@ -1,7 +1,7 @@
 package io.walnut.node.raft.repair;
 
 import io.walnut.node.raft.clean.MemberStore;
-import io.walnut.node.raft.transport.PeerRequests;
+import io.walnut.node.raft.clean.RaftMember;
 import io.walnut.node.raft.transport.wire.PeerLink;
 import java.io.IOException;
 import java.net.ProtocolException;
@@ -9,20 +9,12 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
-import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
-import org.apache.ratis.protocol.RaftPeer;
-import org.apache.ratis.protocol.RaftPeerId;
-import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -34,32 +26,27 @@ final class OtherMembers {
     private static final Duration ENTRIES_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
 
-    private final RaftServer.Division division;
+    private final RaftMember raft;
     private final Supplier<String> history;
-    private final CompletableFuture<?> stopped;
+    private final JobClock clock;
 
-    OtherMembers(MemberStore store, CompletableFuture<?> stopped) {
-        this.division = store.division();
+    OtherMembers(MemberStore store, JobClock clock) {
+        this.raft = store.raft();
         this.history = store.history();
-        this.stopped = stopped;
+        this.clock = clock;
     }
 
     /** Returns voters and learners. The leader comes first, because it is known to answer. */
     List<String> ids() {
         String leader = leader();
-        return Stream.of(RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER)
-                .flatMap(role -> division.getRaftConf().getAllPeers(role).stream())
-                .map(RaftPeer::getId)
-                .filter(id -> !id.equals(division.getId()))
-                .map(RaftPeerId::toString)
-                .distinct()
+        return raft.others().stream()
                 .sorted(Comparator.comparing(id -> !id.equals(leader)))
                 .toList();
     }
 
     /** Returns the id of the leader, or an empty string. */
     String leader() {
-        return Objects.toString(division.getInfo().getLeaderId(), "");
+        return raft.leader();
     }
 
     /** Returns null if the member gives no usable answer in time. */
@@ -70,16 +57,7 @@ final class OtherMembers {
 
     /** Sends a request and waits for its answer. */
     ByteString call(String id, String name, ByteString request) throws IOException {
-        CompletableFuture<ByteString> call = PeerRequests.call(division, id, name, request)
-                .orTimeout(ENTRIES_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-        try {
-            if (CompletableFuture.anyOf(stopped, call).join() instanceof ByteString answer) {
-                return answer;
-            }
-        } catch (CompletionException e) {
-            throw new IOException(String.valueOf(e.getCause()), e);
-        }
-        throw new CancellationException();
+        return clock.await(clock.withTimeout(raft.call(id, name, request), ENTRIES_TIMEOUT));
     }
 
     /** Returns the members that do not answer a small request quickly. */
@@ -113,19 +91,18 @@ final class OtherMembers {
     }
 
     private CompletableFuture<ByteString> call(String id, long from, long to, Duration limit) {
-        return PeerRequests.call(division, id, RepairResponse.NAME, RepairResponse.request(from, to, history.get()))
-                .orTimeout(limit.toMillis(), TimeUnit.MILLISECONDS);
+        return clock.withTimeout(
+                raft.call(id, RepairResponse.NAME, RepairResponse.request(from, to, history.get())), limit);
     }
 
     private @Nullable RepairResponse await(String id, CompletableFuture<ByteString> call) {
         try {
-            if (CompletableFuture.anyOf(stopped, call).join() instanceof ByteString answer) {
-                return RepairResponse.decode(answer);
-            }
-        } catch (IOException | RuntimeException e) {
-            LOG.debug("node={} gets no entries from {}", division.getId(), id, e);
+            return RepairResponse.decode(clock.await(call));
+        } catch (CancellationException e) {
+            throw e;
+        } catch (IOException | RuntimeException e) { // a malformed answer is not this member's fault
+            LOG.debug("node={} gets no entries from {}", raft.id(), id, e);
             return null;
         }
-        throw new CancellationException();
     }
 }

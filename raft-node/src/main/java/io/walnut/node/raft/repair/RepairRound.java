@@ -156,7 +156,7 @@ final class RepairRound {
                 if (index > store.log().getLastCommittedIndex() && fetcher.isInLeadersSnapshot(index)) {
                     LOG.warn(
                             "node={} gets no copy of entry {}; it takes the leader's snapshot instead",
-                            store.division().getId(),
+                            store.raft().id(),
                             index);
                     store.log().dropDamagedTail();
                     changed = true;
@@ -249,7 +249,7 @@ final class RepairRound {
 
         /** A segment is logged as repaired only if it lacks no entry. */
         private void log(long end, long lacking) {
-            var id = store.division().getId();
+            var id = store.raft().id();
             if (lacking > 0) {
                 LOG.warn(
                         "node={} still lacks entries lsn={}..{} fetched={} missing={}",

@@ -3,11 +3,11 @@ package io.walnut.node.raft.repair;
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.Damage;
-import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.VotingRule;
 import io.walnut.node.raft.vote.VotingRule.DamageFacts;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.UncheckedIOException;
@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,6 +56,7 @@ public final class StorageMaintenance {
     private final Damage damage;
     private final long runId = ThreadLocalRandom.current().nextLong();
     private volatile @Nullable MaintenanceLoop loop;
+    private volatile @Nullable Thread thread;
 
     /**
      * The work since the member started.
@@ -88,14 +90,47 @@ public final class StorageMaintenance {
                 PeerRequests.serve(IndexRepair.NAME, (_, request) -> IndexRepair.answer(running().store, request)));
     }
 
-    /** Starts the work, unless a benchmark runs the member on Ratis's own log. */
-    public void start(MemberStore store) {
-        if (store.division().getRaftLog() instanceof WalRaftLog) {
-            MaintenanceLoop started = new MaintenanceLoop(store);
-            loop = started;
-            damage.onNewDamage(() -> LockSupport.unpark(started.thread));
-            started.thread.start();
+    /**
+     * Starts the thread that steps the jobs.
+     *
+     * @param onBroken must stop the node. It is called if a job breaks an invariant, after which no job runs again
+     */
+    public void start(MemberStore store, Environment environment, Consumer<Throwable> onBroken) {
+        MaintenanceLoop jobs = attach(store, environment);
+        Thread created =
+                environment.threads(store.raft().id() + "-storage").newThread(() -> run(jobs, environment, onBroken));
+        thread = created;
+        damage.onNewDamage(() -> LockSupport.unpark(created));
+        created.start();
+    }
+
+    /** Creates the jobs, which the caller must step. */
+    MaintenanceLoop attach(MemberStore store, Environment environment) {
+        MaintenanceLoop jobs = new MaintenanceLoop(store, new JobClock(environment));
+        loop = jobs;
+        return jobs;
+    }
+
+    private static void run(MaintenanceLoop jobs, Environment environment, Consumer<Throwable> onBroken) {
+        try {
+            while (!jobs.clock.isStopped()) {
+                if (!jobs.step(jobs.clock.now()) && !jobs.clock.isStopped()) {
+                    environment.park(JobClock.SECOND);
+                }
+            }
+        } catch (RuntimeException | Error e) {
+            if (!jobs.clock.isStopped()) {
+                onBroken.accept(new IllegalStateException(
+                        "the maintenance of the log has met a bug, and stops the node to protect its records; start the node again, and report this: "
+                                + e,
+                        e));
+            }
         }
+    }
+
+    private void request(Runnable change) {
+        running().request(change);
+        LockSupport.unpark(thread);
     }
 
     private MaintenanceLoop running() {
@@ -118,11 +153,11 @@ public final class StorageMaintenance {
         return new DamageFacts(
                 true,
                 damage.isRepairable(),
-                current.tried == damage.findings(),
+                current.repair.hasTriedAll(),
                 damage.firstFrom(Math.min(current.store.snapshotIndex(), current.store.applied()) + 1)
                         == Long.MAX_VALUE,
-                current.othersHaveNoCopy(),
-                !current.others.leader().isEmpty());
+                current.repair.othersHaveNoCopy(),
+                !current.store.raft().leader().isEmpty());
     }
 
     /** Returns the number of damaged places in the log, and of lost index files, that have not been repaired yet. */
@@ -133,7 +168,7 @@ public final class StorageMaintenance {
     /** Returns the number of ranges that no member has, and whose loss has not been accepted. */
     public int lostRanges() {
         MaintenanceLoop current = loop;
-        return current == null ? 0 : current.lost.size();
+        return current == null ? 0 : current.repair.lost().size();
     }
 
     /** Returns the entries of each index file that neither its copy nor another member has repaired so far. */
@@ -148,17 +183,17 @@ public final class StorageMaintenance {
 
     /** Begins to verify all files, and to repair what is damaged. */
     public void scrub() {
-        running().request(() -> running().scrubRequested.set(true));
+        request(running().scrub::request);
     }
 
     /** Begins to clean, however little that frees. */
     public void clean() {
-        running().request(() -> running().cleaningRequested.set(true));
+        request(running().cleaning::request);
     }
 
     /** Begins to accept the loss of these entries. This affects only those that are applied and that no member has when it is asked again. */
     public void acceptLoss(OffsetRanges entries) {
-        running().request(() -> running().accepted.accumulateAndGet(entries, OffsetRanges::union));
+        request(() -> running().repair.acceptLoss(entries));
     }
 
     public Progress progress() {
@@ -168,17 +203,17 @@ public final class StorageMaintenance {
                 : new Progress(
                         runId,
                         current.isBusy(),
-                        current.failure,
-                        current.scrubbed.get(),
-                        current.repaired.get(),
-                        current.cleaner.freedBytes());
+                        current.failure(),
+                        current.scrub.scrubbedBytes(),
+                        current.repair.repairedEntries(),
+                        current.cleaning.freedBytes());
     }
 
     /** Returns the first damaged places. */
     public List<Place> places() {
         MemberStore store = running().store;
         OffsetRanges damaged = damage.entries();
-        OffsetRanges lost = running().lost;
+        OffsetRanges lost = running().repair.lost();
         long applied = store.applied();
         List<Place> places = new ArrayList<>();
         if (damaged.size() > 0 && store.state() instanceof LogsState logs) {
@@ -209,11 +244,12 @@ public final class StorageMaintenance {
     /** Stops the work. Call this before the log is closed. */
     public void stop() {
         MaintenanceLoop current = loop;
-        if (current != null) {
-            current.stopped.complete(true);
-            LockSupport.unpark(current.thread);
+        Thread stepping = thread;
+        if (current != null && stepping != null) {
+            current.clock.stop();
+            LockSupport.unpark(stepping);
             try {
-                var _ = current.thread.join(STOP_TIMEOUT);
+                var _ = stepping.join(STOP_TIMEOUT);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }

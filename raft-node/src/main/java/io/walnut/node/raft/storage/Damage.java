@@ -1,5 +1,6 @@
 package io.walnut.node.raft.storage;
 
+import com.google.common.base.Verify;
 import io.walnut.wal.Gap;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalCorruptException;
@@ -138,8 +139,19 @@ public final class Damage {
     }
 
     /** Counts the opened or installed logs that have not been searched for live entries in gaps yet. */
-    public AtomicLong uncheckedLogs() {
-        return uncheckedLogs;
+    public long uncheckedLogs() {
+        return uncheckedLogs.get();
+    }
+
+    /** Asks for a search for live entries in the gaps of a log that has just been opened. */
+    public void logOpened() {
+        uncheckedLogs.incrementAndGet();
+    }
+
+    /** Records the end of a search that began when {@link #uncheckedLogs} returned {@code count}. */
+    public void recordCheckedLogs(long count) {
+        long left = uncheckedLogs.addAndGet(-count);
+        Verify.verify(left >= 0, "%s more logs were checked than opened or installed", -left);
     }
 
     /**

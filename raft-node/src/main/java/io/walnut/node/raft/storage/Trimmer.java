@@ -1,5 +1,6 @@
 package io.walnut.node.raft.storage;
 
+import io.walnut.node.task.Environment;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalClosedException;
 import io.walnut.wal.WalStorageFullException;
@@ -21,13 +22,12 @@ final class Trimmer implements AutoCloseable {
     private final Consumer<Throwable> onFailure;
     private final ExecutorService executor;
 
-    Trimmer(String name, Wal wal, SnapshotSource snapshots, Consumer<Throwable> onFailure) {
+    Trimmer(String name, Wal wal, SnapshotSource snapshots, Environment environment, Consumer<Throwable> onFailure) {
         this.name = name;
         this.wal = wal;
         this.snapshots = snapshots;
         this.onFailure = onFailure;
-        this.executor = Executors.newSingleThreadExecutor(
-                Thread.ofPlatform().daemon().name(name + "-trim").factory());
+        this.executor = Executors.newSingleThreadExecutor(environment.threads(name + "-trim"));
     }
 
     /** Schedules a trim of the unneeded entries before {@code lsn}, and returns at once. */

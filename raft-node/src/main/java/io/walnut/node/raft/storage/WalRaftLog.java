@@ -6,6 +6,7 @@ import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.raft.state.Submission;
 import io.walnut.node.raft.storage.VisibleEntries.Bounds;
 import io.walnut.node.raft.vote.VoteStore;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
@@ -75,6 +76,7 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
     private final RaftLogMetricsBase metrics;
     private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
     private final AtomicBoolean closed = new AtomicBoolean();
+    private final Environment environment;
     private final Trimmer trimmer;
     private final FollowerRetention followerRetention;
     private final LogStart start;
@@ -97,12 +99,14 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
             VoteStore votes,
             Wal wal,
             SnapshotSource snapshots,
-            Damage damage) {
+            Damage damage,
+            Environment environment) {
         super(division.memberId(), division.snapshotIndex(), properties);
         this.visible = new VisibleEntries(getName(), wal, damage);
         this.flushed = new FlushIndex(wal, visible, division.commitEvent());
         this.division = division;
         this.storage = storage;
+        this.environment = environment;
         this.votes = votes;
         this.wal = wal;
         this.snapshots = snapshots;
@@ -115,9 +119,9 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
                 flushed,
                 () -> isOpened() ? getLastCommittedIndex() : INVALID_LOG_INDEX,
                 division.currentTerm());
-        this.trimmer = new Trimmer(getName(), wal, snapshots, this::fail);
+        this.trimmer = new Trimmer(getName(), wal, snapshots, environment, this::fail);
         this.dropped = new DroppedSegments(storage.getStorageDir().getRoot().toPath());
-        this.followerRetention = new FollowerRetention(System::nanoTime);
+        this.followerRetention = new FollowerRetention(environment::nanoTime);
     }
 
     /**
@@ -133,6 +137,19 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
             SnapshotSource snapshots,
             Damage damage)
             throws IOException {
+        return create(division, storage, properties, wal, snapshots, damage, Environment.system());
+    }
+
+    /** Creates a log that takes its clock and its threads from {@code environment}. */
+    public static WalRaftLog create(
+            RaftLogSeam.Division division,
+            RaftStorage storage,
+            RaftProperties properties,
+            Wal wal,
+            SnapshotSource snapshots,
+            Damage damage,
+            Environment environment)
+            throws IOException {
         Path group = storage.getStorageDir().getRoot().toPath();
         VoteStore votes = VoteStore.open(
                 group,
@@ -140,7 +157,7 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
                 division.memberId().getPeerId().toString(),
                 storage.getMetadataFile(),
                 wal.endLsn() == 0);
-        return new WalRaftLog(division, storage, properties, votes, wal, snapshots, damage);
+        return new WalRaftLog(division, storage, properties, votes, wal, snapshots, damage, environment);
     }
 
     @Override
@@ -592,7 +609,7 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
             return;
         }
         LOG.error("{}: the log has failed", getName(), cause);
-        Thread.ofPlatform().name(getName() + "-failed").start(() -> {
+        Runnable report = () -> {
             flushed.fail(cause);
             division.stateMachine().event().notifyLogFailed(cause, null);
             try {
@@ -600,7 +617,8 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
             } catch (IOException e) {
                 LOG.warn("{}: close after a failure", getName(), e);
             }
-        });
+        };
+        environment.threads(getName() + "-failed").newThread(report).start();
     }
 
     @Override

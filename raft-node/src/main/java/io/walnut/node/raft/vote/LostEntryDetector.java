@@ -3,6 +3,7 @@ package io.walnut.node.raft.vote;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.VotingRule.Effect;
 import io.walnut.node.raft.vote.VotingRule.Forfeiture;
+import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -11,7 +12,6 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -64,8 +64,7 @@ public final class LostEntryDetector {
     /** For each other member, by peer id, the last entry that it acknowledged to this one as leader, committed or not. */
     private final Map<String, TermIndex> acknowledged = new ConcurrentHashMap<>();
 
-    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(
-            Thread.ofPlatform().daemon().name("ack-watermark").factory());
+    private final ScheduledExecutorService timer;
 
     /**
      * Invariant: what the file durably holds, or {@link AckWatermark#NONE} while there is no file. The exception is a loss of entries
@@ -90,6 +89,11 @@ public final class LostEntryDetector {
     private boolean failing;
 
     public LostEntryDetector(Path groupDirectory) {
+        this(groupDirectory, Environment.system());
+    }
+
+    public LostEntryDetector(Path groupDirectory, Environment environment) {
+        this.timer = environment.newTimer("ack-watermark");
         this.file = groupDirectory.resolve(FILE_NAME);
     }
 
