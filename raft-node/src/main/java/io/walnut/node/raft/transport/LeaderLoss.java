@@ -1,20 +1,11 @@
 package io.walnut.node.raft.transport;
 
-import java.io.IOException;
 import java.net.ConnectException;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.List;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicBoolean;
-import org.apache.ratis.protocol.RaftGroupId;
-import org.apache.ratis.protocol.RaftPeer;
-import org.apache.ratis.protocol.RaftPeerId;
-import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.impl.ElectionPause;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,78 +21,131 @@ final class LeaderLoss {
     /** A process that ends may close its connections before its port. Also lets the others notice the end. */
     private static final Duration SETTLE = Duration.ofMillis(10);
 
-    private static final int PROBES = 3;
+    /** The pause between two probes begins at {@link #SETTLE} and doubles. */
+    private static final int PROBES = 6;
+
     private static final Duration PROBE_TIME = Duration.ofMillis(500);
+
     /** Longer than a step of an election usually takes. */
     private static final Duration TURN = Duration.ofMillis(100);
 
     private static final int ROUNDS = 3;
 
-    private final RaftServer server;
-    private final PeerTransport transport;
-    private final Executor blocking;
-    private final AtomicBoolean busy = new AtomicBoolean();
+    /** The member that may have lost its leader. */
+    interface LocalMember {
+        String id();
 
-    LeaderLoss(RaftServer server, PeerTransport transport, Executor blocking) {
-        this.server = server;
-        this.transport = transport;
-        this.blocking = blocking;
+        long term();
+
+        /** Returns the id of the leader, or an empty string. */
+        String leader();
+
+        List<String> voters();
+
+        /** Sends a small request, which fails with a {@link ConnectException} if nothing listens. */
+        Future<?> probe(String member);
+
+        /** Forgets the leader of this term. Returns false if the member knows the leader of another term. */
+        boolean forgetLeader(long term);
+
+        /** Stands for election, unless the member has heard a leader or supported a candidate within {@code quiet}. */
+        void stand(Duration quiet);
     }
 
-    /** Returns at once. */
+    private record Suspect(String id, long term) {}
+
+    private sealed interface State {}
+
+    private record Idle() implements State {}
+
+    private record Probing(Suspect leader, int probes, Future<?> answer, long until) implements State {}
+
+    /** The last probe has shown neither that the leader runs nor that it has ended. */
+    private record Pausing(Suspect leader, int probes, long until) implements State {}
+
+    private record TakingTurns(long term, List<String> candidates, int turn, long at) implements State {}
+
+    private final LocalMember self;
+    /** The members whose connection has ended. They stay here while an earlier end is being handled. */
+    private final Set<String> disconnected = ConcurrentHashMap.newKeySet();
+
+    private State state = new Idle();
+
+    LeaderLoss(LocalMember self) {
+        this.self = self;
+    }
+
+    /** Thread-safe. The caller must see to it that {@link #step} is called afterwards. */
     void disconnected(String member) {
-        if (server.getLifeCycleState().isRunning() && busy.compareAndSet(false, true)) {
-            blocking.execute(() -> {
-                try {
-                    for (RaftGroupId group : server.getGroupIds()) {
-                        replace(server.getDivision(group), RaftPeerId.valueOf(member));
-                    }
-                } catch (IOException | InterruptedException | RuntimeException e) {
-                    LOG.debug("node={}: leaves the election to its timeout", server.getId(), e);
-                } finally {
-                    busy.set(false);
-                }
-            });
-        }
+        disconnected.add(member);
     }
 
-    private void replace(RaftServer.Division division, RaftPeerId member) throws InterruptedException {
-        long term = division.getInfo().getCurrentTerm();
-        if (!member.equals(division.getInfo().getLeaderId())
-                || !hasEnded(division, member)
-                || !ElectionPause.forgetLeader(division, term)) {
-            return;
+    /** Does what is due at this time, in nanoseconds, and returns whether more steps must follow. For one thread at a time. */
+    boolean step(long now) {
+        State before = state;
+        state = new Idle(); // if the step fails
+        state = switch (before) {
+            case Idle() -> takeDisconnected(now);
+            case Probing probing -> judge(probing, now);
+            case Pausing(Suspect leader, int probes, long until) ->
+                now - until < 0 ? before : probe(leader, probes, now);
+            case TakingTurns turns -> now - turns.at < 0 ? before : takeTurn(turns, now);
+        };
+        return !(state instanceof Idle && disconnected.isEmpty());
+    }
+
+    private State takeDisconnected(long now) {
+        Set<String> members = Set.copyOf(disconnected);
+        disconnected.removeAll(members);
+        long term = self.term(); // first, so that the leader of a later term is never forgotten by mistake
+        String leader = self.leader();
+        return members.contains(leader) ? probe(new Suspect(leader, term), 0, now) : new Idle();
+    }
+
+    private State probe(Suspect leader, int earlier, long now) {
+        return self.term() == leader.term
+                ? new Probing(leader, earlier + 1, self.probe(leader.id), now + PROBE_TIME.toNanos())
+                : new Idle();
+    }
+
+    private State judge(Probing probing, long now) {
+        return switch (probing.answer.state()) {
+            case SUCCESS, CANCELLED -> new Idle();
+            case RUNNING -> now - probing.until < 0 ? probing : pause(probing, now);
+            case FAILED ->
+                probing.answer.exceptionNow() instanceof ConnectException
+                        ? replace(probing.leader, now)
+                        : pause(probing, now);
+        };
+    }
+
+    private static State pause(Probing last, long now) {
+        return last.probes == PROBES
+                ? new Idle()
+                : new Pausing(last.leader, last.probes, now + (SETTLE.toNanos() << (last.probes - 1)));
+    }
+
+    private State replace(Suspect leader, long now) {
+        if (!self.forgetLeader(leader.term)) {
+            return new Idle();
         }
-        LOG.info("node={}: leader {} has ended; electing another one", server.getId(), member);
-        List<RaftPeerId> candidates = division.getRaftConf().getCurrentPeers().stream()
-                .map(RaftPeer::getId)
-                .filter(id -> !id.equals(member))
-                .sorted(Comparator.comparing(RaftPeerId::toString))
+        LOG.info("node={}: leader {} has ended; electing another one", self.id(), leader.id);
+        List<String> candidates = self.voters().stream()
+                .filter(id -> !id.equals(leader.id))
+                .sorted()
                 .toList();
-        Thread.sleep(SETTLE);
-        // Forget the leader again in each turn, because its last request may still have been queued here.
-        for (int turn = 0; turn < ROUNDS * candidates.size() && ElectionPause.forgetLeader(division, term); turn++) {
-            if (candidates.get(turn % candidates.size()).equals(server.getId())) {
-                ElectionPause.standNow(division, turn == 0 ? Duration.ZERO : TURN);
-            }
-            Thread.sleep(TURN);
-        }
+        return new TakingTurns(leader.term, candidates, 0, now + SETTLE.toNanos());
     }
 
-    private boolean hasEnded(RaftServer.Division division, RaftPeerId leader) throws InterruptedException {
-        for (int probe = 0; probe < PROBES; probe++) {
-            try {
-                transport.readIndex(division, leader).get(PROBE_TIME.toMillis(), TimeUnit.MILLISECONDS);
-                return false;
-            } catch (TimeoutException e) {
-                return false;
-            } catch (ExecutionException e) {
-                if (e.getCause() instanceof ConnectException) {
-                    return true;
-                }
-                Thread.sleep(SETTLE);
-            }
+    private State takeTurn(TakingTurns turns, long now) {
+        List<String> candidates = turns.candidates;
+        // Forget the leader again in each turn, because its last request may still have been queued here.
+        if (turns.turn == ROUNDS * candidates.size() || !self.forgetLeader(turns.term)) {
+            return new Idle();
         }
-        return false;
+        if (candidates.get(turns.turn % candidates.size()).equals(self.id())) {
+            self.stand(turns.turn == 0 ? Duration.ZERO : TURN);
+        }
+        return new TakingTurns(turns.term, candidates, turns.turn + 1, now + TURN.toNanos());
     }
 }

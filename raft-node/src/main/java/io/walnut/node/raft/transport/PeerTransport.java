@@ -68,7 +68,7 @@ final class PeerTransport implements RaftServerRpc {
     private final WalnutRpc.Setup setup;
     private final ConnectionGate gate;
     private final Duration timeout;
-    /** At most one task for each link, and one for {@link LeaderLoss}. */
+    /** At most one task for each link. */
     private final ExecutorService blocking;
 
     private final Map<RaftPeerId, String> addresses = new ConcurrentHashMap<>();
@@ -106,7 +106,7 @@ final class PeerTransport implements RaftServerRpc {
                 control,
                 storing,
                 handler,
-                new LeaderLoss(server, this, blocking)::disconnected);
+                new LeaderLossThread(server, this)::disconnected);
     }
 
     /** Sends a request. The future completes in the loop of the lane. */
