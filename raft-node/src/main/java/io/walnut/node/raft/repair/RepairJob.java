@@ -4,8 +4,10 @@ import static io.walnut.node.raft.repair.JobClock.SECOND;
 
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.storage.Damage;
+import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -56,7 +58,7 @@ final class RepairJob implements Job {
             damage.setRepairable(!others.ids().isEmpty());
             OffsetRanges accepting = accepted.getAndSet(OffsetRanges.NONE);
             if (damage.places() > 0) {
-                damage.narrow(0, store.wal().startLsn(), OffsetRanges.NONE);
+                damage.narrow(0, firstStored(), OffsetRanges.NONE);
                 damage.narrow(store.wal().endLsn(), Long.MAX_VALUE, OffsetRanges.NONE);
             }
             boolean followerWaits = damage.takeWaitingFollower();
@@ -75,6 +77,14 @@ final class RepairJob implements Job {
         } finally {
             tried = findings;
         }
+    }
+
+    /** Trimmed entries count for as long as their segment stays, because no follower and no backup accepts a damaged file. */
+    private long firstStored() {
+        List<Part> parts = store.wal().sealedFiles().parts();
+        return parts.isEmpty()
+                ? store.wal().startLsn()
+                : parts.getFirst().lsns().from();
     }
 
     private void recordResult(RepairRound.Result round, long findings) {
