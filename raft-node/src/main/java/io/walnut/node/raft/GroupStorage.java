@@ -155,7 +155,7 @@ public final class GroupStorage implements StateStorage {
         if (open != null) {
             maintenance.start(
                     new MemberStore(
-                            new DivisionMember(division),
+                            new RatisConsensus(division),
                             open,
                             state,
                             snapshots,

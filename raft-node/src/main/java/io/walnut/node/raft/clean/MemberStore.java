@@ -15,7 +15,7 @@ import org.apache.ratis.server.protocol.TermIndex;
 
 /** What cleaning and repairs use of a running member. */
 public record MemberStore(
-        RaftMember raft,
+        Consensus raft,
         WalRaftLog log,
         ReplicatedState state,
         SnapshotStore snapshots,

@@ -5,7 +5,6 @@ import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.wal.WalClosedException;
 import io.walnut.wal.WalRangeException;
 import io.walnut.wal.WalTrimmedException;
-import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.DirectoryIteratorException;

@@ -1,7 +1,7 @@
 package io.walnut.node.raft.repair;
 
+import io.walnut.node.raft.clean.Consensus;
 import io.walnut.node.raft.clean.MemberStore;
-import io.walnut.node.raft.clean.RaftMember;
 import io.walnut.node.raft.transport.wire.PeerLink;
 import java.io.IOException;
 import java.net.ProtocolException;
@@ -26,7 +26,7 @@ final class OtherMembers {
     private static final Duration ENTRIES_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
 
-    private final RaftMember raft;
+    private final Consensus raft;
     private final Supplier<String> history;
     private final JobClock clock;
 

@@ -3,7 +3,7 @@ package io.walnut.node.raft.repair;
 import static io.walnut.node.raft.repair.JobClock.SECOND;
 
 import io.walnut.node.raft.clean.MemberStore;
-import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.io.IOException;
 
 /** Replaces snapshots that are damaged or link to replaced files, and keeps the spare copy of the image. */

@@ -1,6 +1,6 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.raft.clean.RaftMember;
+import io.walnut.node.raft.clean.Consensus;
 import io.walnut.node.raft.transport.PeerRequests;
 import java.io.IOException;
 import java.util.List;
@@ -18,7 +18,7 @@ import org.apache.ratis.util.IOUtils;
 import org.apache.ratis.util.TimeDuration;
 
 /** A division of Ratis, as cleaning and repairs see it. */
-record DivisionMember(RaftServer.Division division) implements RaftMember {
+record RatisConsensus(RaftServer.Division division) implements Consensus {
     @Override
     public String id() {
         return division.getId().toString();

@@ -7,7 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 
 /** What cleaning and repairs need from Raft. Ratis provides it in a node, and a script in the simulation. Thread-safe. */
-public interface RaftMember {
+public interface Consensus {
     String id();
 
     /** Returns the id of the leader, or an empty string. */
