@@ -14,6 +14,8 @@ import io.walnut.node.kafka.transaction.TransactionAdminApi;
 import io.walnut.node.kafka.transaction.TransactionApi;
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaPort;
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.cluster.LeadershipView;
 import java.io.IOException;
 import java.util.function.Consumer;
 
@@ -26,19 +28,25 @@ public final class KafkaProtocol implements KafkaModule {
         opened.accept(brokers);
         Groups groups = new Groups(node.service(), node.cluster(), topics, node.config(), node.metrics());
         opened.accept(groups);
-        DelayedRequestGuard guard =
-                new DelayedRequestGuard(node.cluster(), node.service().transactions());
-
         Apis apis = new Apis();
         new AdminApis(node.service(), node.forwarded(), topics, brokers, node.config()).addTo(apis);
-        new ProduceApi(node.service(), node.cluster(), topics, guard).addTo(apis);
-        new FetchApi(node.service(), topics, brokers).addTo(apis);
-        new ListOffsetsApi(node.service(), topics).addTo(apis);
-        new ProducerIdApi(node.service().transactions()).addTo(apis);
-        new TransactionApi(node.service(), topics, guard).addTo(apis);
-        new TransactionAdminApi(node.service().transactions(), node.cluster(), topics).addTo(apis);
+        DelayedRequestGuard guard =
+                addRecordApis(apis, node.service(), node.cluster().leadership(), topics, brokers);
+        new TransactionAdminApi(node.service(), node.cluster(), topics).addTo(apis);
         groups.addTo(apis, brokers, guard);
 
         opened.accept(KafkaPort.open(node.config(), apis, node.access(), node.metrics()));
+    }
+
+    /** Adds the handlers that write and read records, which also run in the simulation. Returns the guard of their transactions. */
+    public static DelayedRequestGuard addRecordApis(
+            Apis apis, NodeService service, LeadershipView leadership, Topics topics, Brokers brokers) {
+        var guard = new DelayedRequestGuard(service, leadership);
+        new ProduceApi(service, leadership, topics, guard).addTo(apis);
+        new FetchApi(service, topics, brokers).addTo(apis);
+        new ListOffsetsApi(service, topics).addTo(apis);
+        new ProducerIdApi(service).addTo(apis);
+        new TransactionApi(service, topics, guard).addTo(apis);
+        return guard;
     }
 }

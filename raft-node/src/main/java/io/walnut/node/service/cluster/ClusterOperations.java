@@ -3,6 +3,7 @@ package io.walnut.node.service.cluster;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.MemberReports;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RatisMember;
 import io.walnut.node.raft.SegmentMap;
 import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.members.Member;
@@ -11,6 +12,7 @@ import io.walnut.node.service.NodeService;
 import io.walnut.node.service.NodeStatus;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.StateVersion;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -75,6 +77,10 @@ public final class ClusterOperations {
                 .map(member -> new MemberEntry(
                         member.id(), member.state().text(), member.clientAddress(), member.peerAddress()))
                 .toList();
+    }
+
+    public LeadershipView leadership() {
+        return new LeadershipView(new RatisMember(group, Environment.system()));
     }
 
     /** Never waits for the disk or the network. */

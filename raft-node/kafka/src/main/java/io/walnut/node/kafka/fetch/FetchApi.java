@@ -36,7 +36,7 @@ public final class FetchApi {
         if (!request.body().metadata().isFull()) {
             return FetchResponse.of(new FetchResponseData().setErrorCode(Errors.FETCH_SESSION_ID_NOT_FOUND.code()));
         }
-        var fetch = new PendingFetch(request, service.reads(), new PartitionLookup(service, topics, request.call()));
+        var fetch = new PendingFetch(request, service, new PartitionLookup(service, topics, request.call()));
         try {
             service.catalog().admit(request.call());
             OptionalInt nearer = nearerBroker(request);

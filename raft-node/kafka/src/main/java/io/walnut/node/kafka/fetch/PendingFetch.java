@@ -6,9 +6,11 @@ import io.walnut.node.kafka.wire.KafkaErrors;
 import io.walnut.node.kafka.wire.KafkaRequest;
 import io.walnut.node.kafka.wire.ResponseRecords;
 import io.walnut.node.service.LogWatch;
+import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ReadOperations;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
 import java.io.IOException;
 import java.time.Duration;
@@ -17,7 +19,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.message.FetchRequestData.FetchPartition;
@@ -57,12 +58,13 @@ final class PendingFetch {
 
     private final KafkaRequest<FetchRequest> request;
     private final ReadOperations reads;
+    private final Environment environment;
     private final PartitionLookup lookup;
     private final int maxBytes;
     private final List<Part> parts = new ArrayList<>();
     private final FetchResponseData response = new FetchResponseData();
     private int bytes;
-    private final long beganNanos = System.nanoTime();
+    private final long beganNanos;
     private long waitNanos;
 
     /** Set after an error or when a limit is reached, so that waiting would not help. */
@@ -99,9 +101,11 @@ final class PendingFetch {
         }
     }
 
-    PendingFetch(KafkaRequest<FetchRequest> request, ReadOperations reads, PartitionLookup lookup) {
+    PendingFetch(KafkaRequest<FetchRequest> request, NodeService service, PartitionLookup lookup) {
         this.request = request;
-        this.reads = reads;
+        this.reads = service.reads();
+        this.environment = service.environment();
+        this.beganNanos = environment.nanoTime();
         this.lookup = lookup;
         this.maxBytes = Math.clamp(request.body().maxBytes(), 0, MAX_RESPONSE_BYTES);
         for (FetchTopic topic : request.body().data().topics()) {
@@ -114,7 +118,7 @@ final class PendingFetch {
         }
         if (request.body().maxBytes() > MAX_RESPONSE_BYTES && !parts.isEmpty()) {
             // The client does not expect this node's limit, and may always name its partitions in the same order.
-            Collections.rotate(parts, ThreadLocalRandom.current().nextInt(parts.size()));
+            Collections.rotate(parts, environment.random().nextInt(parts.size()));
         }
     }
 
@@ -178,7 +182,7 @@ final class PendingFetch {
     }
 
     private long remainingNanos() {
-        return waitNanos - (System.nanoTime() - beganNanos);
+        return waitNanos - (environment.nanoTime() - beganNanos);
     }
 
     private boolean needsMore() {
@@ -190,11 +194,11 @@ final class PendingFetch {
     }
 
     private void collect() throws ServiceException {
-        long startNanos = System.nanoTime();
+        long startNanos = environment.nanoTime();
         patience = waitsForArchive ? ARCHIVE_PATIENCE : Duration.ZERO;
         waitsForArchive = false;
         for (Part part : parts) {
-            throttled |= bytes > 0 && System.nanoTime() - startNanos > MAX_READ_TIME.toNanos();
+            throttled |= bytes > 0 && environment.nanoTime() - startNanos > MAX_READ_TIME.toNanos();
             try {
                 collect(part);
             } catch (ServiceException.Overloaded e) {

@@ -13,7 +13,7 @@ import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
-import io.walnut.node.service.cluster.ClusterOperations;
+import io.walnut.node.service.cluster.LeadershipView;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.ProducerPosition;
@@ -25,7 +25,6 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.common.InvalidRecordException;
 import org.apache.kafka.common.errors.ApiException;
 import org.apache.kafka.common.errors.InvalidPidMappingException;
@@ -64,13 +63,12 @@ public final class ProduceApi {
     private final ProduceErrors errors;
     private final UnknownProducers unknown;
 
-    public ProduceApi(NodeService service, ClusterOperations cluster, Topics topics, DelayedRequestGuard guard) {
+    public ProduceApi(NodeService service, LeadershipView leadership, Topics topics, DelayedRequestGuard guard) {
         this.guard = guard;
         this.service = service;
         this.topics = topics;
         this.errors = new ProduceErrors(service.catalog());
-        this.unknown = new UnknownProducers(
-                service.producers(), () -> cluster.members().size() == 1);
+        this.unknown = new UnknownProducers(service, leadership::isOnlyMember);
     }
 
     public void addTo(Apis apis) {
@@ -86,7 +84,7 @@ public final class ProduceApi {
         if (!request.mayBlock() && !hasOnePartition(request.body().data())) {
             throw new WouldBlockException(); // a later batch might have to wait when an earlier one has been appended
         }
-        long startNanos = System.nanoTime();
+        long startNanos = service.environment().nanoTime();
         var data = new ProduceResponseData();
         List<CompletableFuture<?>> appends = new ArrayList<>();
         for (TopicProduceData topic : request.body().data().topicData()) {
@@ -236,7 +234,7 @@ public final class ProduceApi {
                 return result;
             }
             reason = String.valueOf(busy.getMessage());
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(Math.min(SHORTEST_DELAY_MS, busy.retryAfterMs)));
+            service.environment().park(TimeUnit.MILLISECONDS.toNanos(Math.min(SHORTEST_DELAY_MS, busy.retryAfterMs)));
         }
         return CompletableFuture.failedFuture(ServiceException.of(ServiceException.Code.OVERLOADED, reason));
     }
@@ -248,11 +246,11 @@ public final class ProduceApi {
     }
 
     /** The response must arrive before the client gives up, or its retry would run beside this request. */
-    private static boolean isOverdue(KafkaRequest<ProduceRequest> request, long startNanos) {
+    private boolean isOverdue(KafkaRequest<ProduceRequest> request, long startNanos) {
         long limitMs = request.blocksOthers()
                 ? SHORTEST_DELAY_MS
                 : Math.clamp(request.body().timeout() / 2, SHORTEST_DELAY_MS, LONGEST_DELAY_MS);
-        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos) >= limitMs;
+        return TimeUnit.NANOSECONDS.toMillis(service.environment().nanoTime() - startNanos) >= limitMs;
     }
 
     private static ByteBuffer singleBatch(short version, @Nullable BaseRecords sent) {

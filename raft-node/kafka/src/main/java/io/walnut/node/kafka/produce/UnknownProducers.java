@@ -1,7 +1,9 @@
 package io.walnut.node.kafka.produce;
 
+import com.google.common.base.Ticker;
 import com.google.common.cache.CacheBuilder;
 import io.walnut.node.service.NewBatch;
+import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ProducerOperations;
 import io.walnut.node.service.ServiceException;
 import io.walnut.wal.logs.ProducerPosition;
@@ -27,17 +29,24 @@ final class UnknownProducers {
     private record OldestBatch(long sequence, boolean hasFailed) {}
 
     /** Entries expire because a client may give up its oldest batch. */
-    private final Map<ProducerInLog, OldestBatch> oldest = CacheBuilder.newBuilder()
-            .maximumSize(REMEMBERED)
-            .expireAfterWrite(Duration.ofMinutes(1))
-            .<ProducerInLog, OldestBatch>build()
-            .asMap();
+    private final Map<ProducerInLog, OldestBatch> oldest;
 
     private final ProducerOperations producers;
     private final BooleanSupplier isOnlyMember;
 
-    UnknownProducers(ProducerOperations producers, BooleanSupplier isOnlyMember) {
-        this.producers = producers;
+    UnknownProducers(NodeService service, BooleanSupplier isOnlyMember) {
+        this.oldest = CacheBuilder.newBuilder()
+                .maximumSize(REMEMBERED)
+                .expireAfterWrite(Duration.ofMinutes(1))
+                .ticker(new Ticker() {
+                    @Override
+                    public long read() {
+                        return service.environment().nanoTime();
+                    }
+                })
+                .<ProducerInLog, OldestBatch>build()
+                .asMap();
+        this.producers = service.producers();
         this.isOnlyMember = isOnlyMember;
     }
 

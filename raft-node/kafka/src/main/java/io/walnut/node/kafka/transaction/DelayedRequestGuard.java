@@ -2,13 +2,14 @@ package io.walnut.node.kafka.transaction;
 
 import com.google.common.cache.CacheBuilder;
 import com.google.common.hash.Hashing;
-import com.google.common.util.concurrent.Uninterruptibles;
 import io.walnut.node.kafka.wire.CloseConnectionException;
 import io.walnut.node.kafka.wire.KafkaPort;
 import io.walnut.node.kafka.wire.KafkaRequest;
+import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.TransactionOperations;
-import io.walnut.node.service.cluster.ClusterOperations;
+import io.walnut.node.service.cluster.LeadershipView;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.ProducerEpoch;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -33,7 +34,8 @@ public final class DelayedRequestGuard {
 
     private static final Duration WAIT_FOR_TURN = Duration.ofSeconds(5);
 
-    private final ClusterOperations cluster;
+    private final LeadershipView leadership;
+    private final Environment environment;
     private final TransactionOperations transactions;
     private final Map<ProducerInTerm, NewestConnections> producers = CacheBuilder.newBuilder()
             .maximumSize(MAX_PRODUCERS)
@@ -88,9 +90,10 @@ public final class DelayedRequestGuard {
         void close();
     }
 
-    public DelayedRequestGuard(ClusterOperations cluster, TransactionOperations transactions) {
-        this.transactions = transactions;
-        this.cluster = cluster;
+    public DelayedRequestGuard(NodeService service, LeadershipView leadership) {
+        this.transactions = service.transactions();
+        this.environment = service.environment();
+        this.leadership = leadership;
     }
 
     /**
@@ -100,26 +103,35 @@ public final class DelayedRequestGuard {
      */
     public ProducerTurn enter(KafkaRequest<?> request, String transactionalId, ProducerEpoch producer)
             throws ServiceException {
-        ClusterOperations.TermStatus status = cluster.termStatus();
-        if (!status.leading()) {
+        long term = leadership.term();
+        if (!leadership.leadsIn(term)) {
             throw ServiceException.of(ServiceException.Code.NOT_LEADER, "this node is not the leader");
         }
         long idHash = Hashing.farmHashFingerprint64()
                 .hashString(transactionalId, StandardCharsets.UTF_8)
                 .asLong();
         NewestConnections newest = producers.computeIfAbsent(
-                new ProducerInTerm(idHash, producer, status.term()),
+                new ProducerInTerm(idHash, producer, term),
                 _ -> new NewestConnections(
                         transactions.hasBegun(transactionalId, producer) ? KafkaPort.nextConnection() : 0));
-        if (!Uninterruptibles.tryLockUninterruptibly(newest.lock, WAIT_FOR_TURN)) {
+        if (!awaitTurn(newest)) {
             throw ServiceException.unavailable("an earlier request of this producer is in progress; try again");
         }
-        if (cluster.termStatus().term() != status.term()
+        if (leadership.term() != term
                 || !newest.accept(request.body(), Long.parseLong(request.context().connectionId))) {
             newest.lock.unlock();
             throw new CloseConnectionException(
                     "found a request that may belong to an earlier transaction, expected it on a new connection");
         }
         return newest.lock::unlock;
+    }
+
+    private boolean awaitTurn(NewestConnections newest) {
+        try {
+            return environment.await(newest.lock::tryLock, WAIT_FOR_TURN.toNanos());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
     }
 }

@@ -5,10 +5,11 @@ import static io.walnut.node.kafka.transaction.TransactionErrors.withTransaction
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaRequest;
 import io.walnut.node.service.CallContext;
+import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.TransactionOperations;
 import io.walnut.wal.logs.ProducerEpoch;
-import java.security.SecureRandom;
+import java.util.random.RandomGenerator;
 import org.apache.kafka.common.errors.InvalidRequestException;
 import org.apache.kafka.common.message.InitProducerIdRequestData;
 import org.apache.kafka.common.message.InitProducerIdResponseData;
@@ -22,10 +23,11 @@ public final class ProducerIdApi {
     private static final int NONE = -1;
 
     private final TransactionOperations transactions;
-    private final SecureRandom random = new SecureRandom();
+    private final RandomGenerator random;
 
-    public ProducerIdApi(TransactionOperations transactions) {
-        this.transactions = transactions;
+    public ProducerIdApi(NodeService service) {
+        this.transactions = service.transactions();
+        this.random = service.environment().random();
     }
 
     public void addTo(Apis apis) {

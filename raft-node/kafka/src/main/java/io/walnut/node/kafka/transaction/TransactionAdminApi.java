@@ -6,11 +6,13 @@ import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaRequest;
 import io.walnut.node.service.CallContext;
+import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.TransactionOperations;
 import io.walnut.node.service.cluster.ClusterOperations;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.TransactionInfo;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -35,9 +37,11 @@ public final class TransactionAdminApi {
     private final TransactionOperations transactions;
     private final ClusterOperations cluster;
     private final Topics topics;
+    private final InstantSource clock;
 
-    public TransactionAdminApi(TransactionOperations transactions, ClusterOperations cluster, Topics topics) {
-        this.transactions = transactions;
+    public TransactionAdminApi(NodeService service, ClusterOperations cluster, Topics topics) {
+        this.transactions = service.transactions();
+        this.clock = service.environment();
         this.cluster = cluster;
         this.topics = topics;
     }
@@ -67,7 +71,7 @@ public final class TransactionAdminApi {
                         .filter(state -> TransactionState.parse(state) == TransactionState.UNKNOWN)
                         .toList());
         if (cluster.termStatus().leading()) {
-            long nowMs = System.currentTimeMillis();
+            long nowMs = clock.millis();
             response.setTransactionStates(all.stream()
                     .filter(each -> states.isEmpty() || states.contains(stateOf(each)))
                     .filter(each -> producers.isEmpty()
