@@ -7,6 +7,7 @@ import io.walnut.node.simulation.World;
 import io.walnut.simulation.cluster.ScriptedGroup;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.cluster.SimulatedStore;
+import io.walnut.simulation.kafka.KafkaClients;
 import io.walnut.simulation.model.Coverage;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.workload.Activity;
@@ -107,6 +108,7 @@ public final class ProductWorld implements World {
                 reading,
                 new Writing(scene, "Writer 1"),
                 new Writing(scene, "Writer 2"),
+                new KafkaClients(scene),
                 new Recipes(scene));
         var weights = new SplittableRandom(weightSeed);
         actions.clear();

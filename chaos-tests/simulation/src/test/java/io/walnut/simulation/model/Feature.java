@@ -8,6 +8,8 @@ public enum Feature {
     TIME_TO_LIVE,
     ARCHIVE,
     COMPRESSION,
+    KAFKA_PRODUCER,
+    KAFKA_CONSUMER,
     COMMIT,
     ABORT,
     EXPECTED_OFFSET,

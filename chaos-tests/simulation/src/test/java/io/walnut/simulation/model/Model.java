@@ -30,6 +30,7 @@ import java.util.stream.Stream;
  */
 public final class Model {
     public final Promises promises = new Promises(this);
+    public final ModelTransactions transactions = new ModelTransactions(this);
 
     /** How far wrong clocks may have moved a time. */
     public long clockSlackMs;
@@ -37,7 +38,6 @@ public final class Model {
     final LogStateMachine replica = new LogStateMachine();
     long nowMs;
     private final NavigableMap<Long, ModelLog> logs = new TreeMap<>();
-    private final ModelTransactions transactions = new ModelTransactions(this);
     private final RemovalRules removals = new RemovalRules(this);
     private final Coverage coverage;
     private final Consumer<String> trace;

@@ -7,22 +7,31 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.command.Command;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 
 /** The open transactions, and the reasons for which one may end. See "Transactions" in docs/start/guarantees.md. */
-final class ModelTransactions {
+public final class ModelTransactions {
     private final Model model;
     private final Map<Long, Open> byProducer = new TreeMap<>();
     private final Set<Long> fenced = new HashSet<>();
+
+    private final Map<ModelRecord, Consumer<Boolean>> listeners = new HashMap<>();
 
     private record Open(String id, ProducerEpoch producer, long deadlineMs, List<ModelRecord> records) {}
 
     ModelTransactions(Model model) {
         this.model = model;
+    }
+
+    /** Tells the listener whether the record's transaction has committed, in the entry that ends it. */
+    public void whenEnded(ModelRecord record, Consumer<Boolean> listener) {
+        listeners.put(record, listener);
     }
 
     void join(Command.JoinTransaction join) {
@@ -80,6 +89,7 @@ final class ModelTransactions {
         byProducer.remove(open.producer.producerId());
         for (ModelRecord record : open.records) {
             record.open = false;
+            listeners.getOrDefault(record, _ -> {}).accept(commit);
             record.log.mark(commit ? Feature.COMMIT : Feature.ABORT);
             if (!commit) {
                 record.remove(ModelRecord.Removal.ABORTED, model.index());

@@ -1,0 +1,180 @@
+package io.walnut.simulation.kafka;
+
+import static io.walnut.node.simulation.Violation.check;
+
+import io.walnut.simulation.model.Feature;
+import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.record.BatchWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.compress.Compression;
+import org.apache.kafka.common.message.ProduceRequestData;
+import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.record.TimestampType;
+import org.apache.kafka.common.record.internal.MemoryRecords;
+import org.apache.kafka.common.record.internal.RecordBatch;
+import org.apache.kafka.common.record.internal.SimpleRecord;
+import org.apache.kafka.common.requests.AbstractResponse;
+import org.apache.kafka.common.requests.ProduceRequest;
+import org.apache.kafka.common.requests.ProduceResponse;
+
+/** Numbers and sends the batches of one epoch of a producer, up to five at once. After an error, the producer needs a new epoch. */
+final class BatchSender {
+    private static final List<Compression> CODECS = List.of(
+            Compression.NONE,
+            Compression.NONE,
+            Compression.NONE,
+            Compression.gzip().build(),
+            Compression.snappy().build(),
+            Compression.lz4().build(),
+            Compression.zstd().build());
+
+    final ProducerEpoch producer;
+    private final BrokerConnections brokers;
+    private final Scene scene;
+    private final String transactionalId;
+    private final Map<String, Integer> nextSequences = new HashMap<>();
+
+    /** The logs in which the retry of an old batch may have set the sequence back, as it does in Kafka. */
+    private final Set<String> repeatedIn = new HashSet<>();
+
+    private record SentBatch(List<WrittenRecord> records, ProduceRequest request) {}
+
+    /** The transactional id is null for a producer that is only idempotent. */
+    BatchSender(BrokerConnections brokers, String transactionalId, ProducerEpoch producer) {
+        this.brokers = brokers;
+        this.scene = brokers.scene;
+        this.transactionalId = transactionalId;
+        this.producer = producer;
+    }
+
+    /**
+     * Sends new batches until all are acknowledged, or returns the error of the oldest one that is not.
+     *
+     * @param appended gets the first record of each batch that enters a log
+     */
+    Errors send(RandomGenerator random, String log, Consumer<ModelRecord> appended) throws Exception {
+        boolean mustContinue = scene.model.version() >= StateVersion.ANY_SEQUENCE;
+        List<SentBatch> pending = new ArrayList<>();
+        for (int left = scene.calm ? 2 : 1 + random.nextInt(1 + random.nextInt(5)); left > 0; left--) {
+            List<WrittenRecord> records = newRecords(random, log);
+            WrittenRecord before =
+                    pending.isEmpty() ? null : pending.getLast().records.getFirst();
+            scene.model.promises.whenAppended(records.getFirst(), appended.andThen(record -> judge(record, before)));
+            pending.add(new SentBatch(records, request(log, records, Scene.pick(random, CODECS))));
+        }
+        for (int attempt = 0; attempt < BrokerConnections.ATTEMPTS && !pending.isEmpty(); attempt++) {
+            List<SentBatch> sent = List.copyOf(pending);
+            List<AbstractResponse> responses = brokers.exchange(
+                    brokers.leaderFor(attempt),
+                    sent.stream().map(SentBatch::request).toList());
+            for (int i = 0; i < responses.size(); i++) {
+                var answer = ((ProduceResponse) responses.get(i))
+                        .data()
+                        .responses()
+                        .iterator()
+                        .next()
+                        .partitionResponses()
+                        .getFirst();
+                Errors error = Errors.forCode(answer.errorCode());
+                SentBatch batch = sent.get(i);
+                brokers.client.say("gets " + (error == Errors.NONE ? "offset " + answer.baseOffset() : error) + " for "
+                        + batch.records);
+                if (error == Errors.NONE) {
+                    scene.model.promises.acknowledged(log, answer.baseOffset(), batch.records);
+                    pending.remove(batch);
+                } else if (batch.equals(pending.getFirst()) && !BrokerConnections.isRetriable(error)) {
+                    boolean lostSequence =
+                            error == Errors.OUT_OF_ORDER_SEQUENCE_NUMBER || error == Errors.UNKNOWN_PRODUCER_ID;
+                    check(
+                            !lostSequence || !mustContinue || repeatedIn.contains(log),
+                            "a Kafka producer continues its sequence",
+                            answer::errorMessage);
+                    if (error != Errors.UNKNOWN_PRODUCER_ID || answer.logStartOffset() >= 0) {
+                        return error;
+                    }
+                }
+            }
+        }
+        return pending.isEmpty() ? Errors.NONE : Errors.REQUEST_TIMED_OUT;
+    }
+
+    /** Kafka's records always have a time, and never a time to live. Few lack a key, because a compacted log refuses those. */
+    private List<WrittenRecord> newRecords(RandomGenerator random, String log) {
+        List<WrittenRecord> records = scene.calm
+                ? List.of(new WrittenRecord(Scene.anyKey(random), scene.newValue()))
+                : scene.newRecords(random, log);
+        return records.stream()
+                .map(record -> new WrittenRecord(
+                        record.key() == null && random.nextInt(4) > 0 ? Scene.anyKey(random) : record.key(),
+                        record.value(),
+                        record.eventMs() == BatchWriter.BATCH_TIME ? scene.scheduler.millis() : record.eventMs(),
+                        BatchWriter.FOR_EVER))
+                .toList();
+    }
+
+    private void judge(ModelRecord record, WrittenRecord before) {
+        record.log.mark(Feature.KAFKA_PRODUCER);
+        check(
+                before == null || !scene.model.promises.copies(before).isEmpty(),
+                "no batch overtakes an earlier one",
+                () -> record + " precedes " + before);
+        long forgottenMs = scene.scheduler.millis()
+                + scene.model.clockSlackMs
+                - KafkaClients.idleTime(scene).toMillis();
+        for (ModelRecord copy : scene.model.promises.copies(record.payload)) {
+            check(
+                    !copy.log.equals(record.log) || (transactionalId == null && copy.appendedMs <= forgottenMs),
+                    "a record is stored once",
+                    () -> record + " repeats " + copy);
+            repeatedIn.add(record.log.name);
+        }
+    }
+
+    private ProduceRequest request(String log, List<WrittenRecord> records, Compression codec) {
+        int sequence = nextSequences.merge(log, records.size(), Integer::sum) - records.size();
+        brokers.client.say("sends " + records + " to " + log + " with sequence " + sequence
+                + (codec.equals(Compression.NONE) ? "" : " in " + codec.type()));
+        MemoryRecords batch = MemoryRecords.withRecords(
+                RecordBatch.MAGIC_VALUE_V2,
+                0,
+                codec,
+                TimestampType.CREATE_TIME,
+                producer.producerId(),
+                (short) producer.epoch(),
+                sequence,
+                RecordBatch.NO_PARTITION_LEADER_EPOCH,
+                transactionalId != null,
+                records.stream()
+                        .map(record -> new SimpleRecord(record.eventMs(), bytes(record.key()), bytes(record.value())))
+                        .toArray(SimpleRecord[]::new));
+        TopicPartition partition = BrokerConnections.partitionOf(log);
+        var data = new ProduceRequestData()
+                .setAcks((short) -1)
+                .setTimeoutMs(30_000)
+                .setTransactionalId(transactionalId);
+        data.topicData()
+                .add(new ProduceRequestData.TopicProduceData()
+                        .setName(partition.topic())
+                        .setPartitionData(List.of(new ProduceRequestData.PartitionProduceData()
+                                .setIndex(partition.partition())
+                                .setRecords(batch))));
+        return new ProduceRequest(data, (short) 11);
+    }
+
+    private static byte[] bytes(String text) {
+        return text == null ? null : text.getBytes(StandardCharsets.UTF_8);
+    }
+}

@@ -1,0 +1,124 @@
+package io.walnut.simulation.kafka;
+
+import static io.walnut.node.simulation.Violation.check;
+
+import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.simulation.workload.SimulatedClient;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import java.util.random.RandomGenerator;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.RetriableException;
+import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.requests.AbstractRequest;
+import org.apache.kafka.common.requests.AbstractResponse;
+
+/** One client's connections. Like the Java client, it has one to each node, and replaces it when an answer is missing. */
+final class BrokerConnections {
+    static final int ATTEMPTS = 8;
+
+    final Scene scene;
+    final SimulatedClient client;
+    private final KafkaNetwork network;
+    private final Map<SimulatedNode, KafkaNetwork.SimulatedConnection> open = new HashMap<>();
+
+    /** A fault of the network often hits the retry, too. */
+    private boolean troubled;
+
+    BrokerConnections(KafkaNetwork network, String name) {
+        this.network = network;
+        this.scene = network.scene;
+        this.client = new SimulatedClient(scene, name);
+    }
+
+    static TopicPartition partitionOf(String log) {
+        int slash = log.indexOf('/');
+        return slash < 0
+                ? new TopicPartition(log, 0)
+                : new TopicPartition(log.substring(0, slash), Integer.parseInt(log.substring(slash + 1)));
+    }
+
+    /** For a request about one partition, or none. */
+    static Errors errorOf(AbstractResponse response) {
+        return response.errorCounts().keySet().stream()
+                .filter(error -> error != Errors.NONE)
+                .findAny()
+                .orElse(Errors.NONE);
+    }
+
+    static boolean isRetriable(Errors error) {
+        return error.exception() instanceof RetriableException;
+    }
+
+    /** Waits before a retry, and returns the leader according to metadata that may be stale. */
+    SimulatedNode leaderFor(int attempt) throws InterruptedException {
+        RandomGenerator random = scene.scheduler.random();
+        client.environment.sleep(Duration.ofMillis(10L * attempt * attempt));
+        return scene.group
+                .leader()
+                .filter(_ -> scene.calm || random.nextInt(10) > 0)
+                .orElse(client.anyNode(random));
+    }
+
+    /** Repeats a request until its answer is final. Giving up looks like a retriable error. */
+    AbstractResponse call(AbstractRequest request) throws InterruptedException, ExecutionException {
+        for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
+            for (AbstractResponse response : exchange(leaderFor(attempt), List.of(request))) {
+                if (!isRetriable(errorOf(response))) {
+                    return response;
+                }
+            }
+        }
+        return request.getErrorResponse(Errors.REQUEST_TIMED_OUT.exception());
+    }
+
+    /** Sends all requests at once, and returns the answers up to the first missing one. */
+    List<AbstractResponse> exchange(SimulatedNode node, List<? extends AbstractRequest> requests)
+            throws InterruptedException, ExecutionException {
+        if (!node.isRunning()) {
+            return List.of();
+        }
+        RandomGenerator random = scene.scheduler.random();
+        var connection = open.compute(
+                node,
+                (_, old) -> old == null || old.broken || old.server.hasCrashed()
+                        ? network.new SimulatedConnection(client, node.running().orElseThrow())
+                        : old);
+        List<CompletableFuture<Optional<AbstractResponse>>> answers = new ArrayList<>();
+        for (AbstractRequest request : requests) {
+            if (!connection.broken) {
+                troubled = scene.lossRate > 0 && random.nextDouble() < (troubled ? 0.5 : scene.lossRate);
+                connection.broken = troubled;
+                if (troubled && random.nextInt(4) > 0) {
+                    connection.stall();
+                }
+            }
+            answers.add(connection.send(request));
+        }
+        Duration timeout = Duration.ofMillis(scene.calm || random.nextInt(4) == 0 ? 30_000 : 500);
+        List<AbstractResponse> responses = new ArrayList<>();
+        try {
+            for (var answer : answers) {
+                AbstractResponse response =
+                        client.environment.get(answer, timeout.toNanos()).orElseThrow(TimeoutException::new);
+                check(
+                        errorOf(response) != Errors.UNKNOWN_SERVER_ERROR,
+                        "a sound node does not fail",
+                        response::toString);
+                responses.add(response);
+            }
+        } catch (TimeoutException e) {
+            client.say("gets no answer to " + requests.getFirst().apiKey().name + " from " + node.id);
+            connection.broken = true;
+        }
+        return responses;
+    }
+}

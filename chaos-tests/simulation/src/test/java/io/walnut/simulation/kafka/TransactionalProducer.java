@@ -1,0 +1,176 @@
+package io.walnut.simulation.kafka;
+
+import static io.walnut.node.simulation.Violation.check;
+
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.wal.logs.ProducerEpoch;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.random.RandomGenerator;
+import org.apache.kafka.common.message.EndTxnRequestData;
+import org.apache.kafka.common.message.InitProducerIdRequestData;
+import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.requests.AbstractRequest;
+import org.apache.kafka.common.requests.AbstractResponse;
+import org.apache.kafka.common.requests.AddPartitionsToTxnRequest;
+import org.apache.kafka.common.requests.EndTxnRequest;
+import org.apache.kafka.common.requests.InitProducerIdRequest;
+import org.apache.kafka.common.requests.InitProducerIdResponse;
+
+/** Follows the Java client's protocol for transactions. A transaction stays open between its tasks, so that anything can happen to it. */
+final class TransactionalProducer {
+    private static final List<Integer> TIMEOUTS_MS = List.of(1000, 60_000, 900_000, 900_000);
+    private static final short VERSION = 3;
+
+    final SimulatedClient client;
+
+    /** All that it has ever had. */
+    final Set<Long> producerIds = new TreeSet<>();
+
+    private final BrokerConnections brokers;
+    private final Model model;
+    private String id;
+
+    /** Null until the process has an epoch. */
+    private BatchSender sender;
+
+    private OwnTransaction transaction = new OwnTransaction();
+
+    private static final class OwnTransaction {
+        final Set<String> logs = new HashSet<>();
+        final List<ModelRecord> uncommitted = new ArrayList<>();
+        boolean ending;
+        boolean commits;
+
+        /** Such a transaction must abort, and the next one needs a new epoch. */
+        boolean failed;
+    }
+
+    TransactionalProducer(KafkaNetwork network, String name, String id) {
+        this.brokers = new BrokerConnections(network, name);
+        this.client = brokers.client;
+        this.model = network.scene.model;
+        this.id = id;
+    }
+
+    /** Becomes a new process, and leaves an open transaction behind. */
+    void restartAs(String newId) {
+        id = newId;
+        sender = null;
+        transaction = new OwnTransaction();
+    }
+
+    /** Writes in the open transaction, or in a new one. Returns whether all batches were acknowledged. */
+    boolean write(RandomGenerator random, String log) throws Exception {
+        if (transaction.ending) {
+            end(random, false);
+        }
+        if (transaction.ending || (sender == null && !nextEpoch(random))) {
+            return false;
+        }
+        OwnTransaction own = transaction;
+        own.failed = (own.logs.add(log) && join(log) != Errors.NONE)
+                || sender.send(random, log, record -> watch(own, record)) != Errors.NONE;
+        if (own.failed) {
+            end(random, false);
+        }
+        return !own.failed;
+    }
+
+    private void watch(OwnTransaction own, ModelRecord record) {
+        own.uncommitted.add(record);
+        model.transactions.whenEnded(record, committed -> {
+            if (committed) {
+                check(own.commits, "only its producer commits a transaction", record::toString);
+                own.uncommitted.remove(record);
+            }
+        });
+    }
+
+    /** Repeats the earlier decision if that has had no answer. Returns whether the end was acknowledged. */
+    boolean end(RandomGenerator random, boolean commit) throws Exception {
+        OwnTransaction own = transaction;
+        if (own.logs.isEmpty()) {
+            return false;
+        }
+        if (!own.ending) {
+            own.ending = true;
+            own.commits = commit;
+        }
+        client.say(own.commits ? "commits" : "aborts");
+        var data = new EndTxnRequestData()
+                .setTransactionalId(id)
+                .setProducerId(sender.producer.producerId())
+                .setProducerEpoch((short) sender.producer.epoch())
+                .setCommitted(own.commits);
+        Errors error = BrokerConnections.errorOf(call(new EndTxnRequest.Builder(data, false).build(VERSION)));
+        if (error == Errors.NONE) {
+            check(
+                    !own.commits || own.uncommitted.isEmpty(),
+                    "an acknowledged commit has all its records",
+                    own.uncommitted::toString);
+            check(
+                    own.uncommitted.stream().noneMatch(ModelRecord::isLive),
+                    "an acknowledged abort leaves no record",
+                    own.uncommitted::toString);
+        }
+        check(
+                own.failed || error != Errors.INVALID_TXN_STATE,
+                "only its producer ends a transaction in its epoch",
+                own.uncommitted::toString);
+        if (!BrokerConnections.isRetriable(error)) {
+            transaction = new OwnTransaction();
+            if (own.failed || error != Errors.NONE) {
+                nextEpoch(random);
+            }
+        }
+        return error == Errors.NONE;
+    }
+
+    private Errors join(String log) throws Exception {
+        client.say("adds " + log + " to its transaction");
+        return BrokerConnections.errorOf(call(AddPartitionsToTxnRequest.Builder.forClient(
+                        id,
+                        sender.producer.producerId(),
+                        (short) sender.producer.epoch(),
+                        List.of(BrokerConnections.partitionOf(log)))
+                .build(VERSION)));
+    }
+
+    /** If this fails, the application begins again with a new producer. */
+    private boolean nextEpoch(RandomGenerator random) throws Exception {
+        int timeoutMs = brokers.scene.calm ? TIMEOUTS_MS.getLast() : Scene.pick(random, TIMEOUTS_MS);
+        var data = new InitProducerIdRequestData().setTransactionalId(id).setTransactionTimeoutMs(timeoutMs);
+        if (sender != null) {
+            data.setProducerId(sender.producer.producerId()).setProducerEpoch((short) sender.producer.epoch());
+        }
+        client.say((sender == null ? "starts as " + id : "asks for its next epoch") + ", with a timeout of "
+                + timeoutMs / 1000 + " s");
+        var response = (InitProducerIdResponse) call(new InitProducerIdRequest.Builder(data).build((short) 4));
+        sender = null;
+        if (response.error() == Errors.NONE) {
+            sender = new BatchSender(
+                    brokers,
+                    id,
+                    new ProducerEpoch(
+                            response.data().producerId(), response.data().producerEpoch()));
+            producerIds.add(response.data().producerId());
+        }
+        return sender != null;
+    }
+
+    private AbstractResponse call(AbstractRequest request) throws Exception {
+        AbstractResponse response = brokers.call(request);
+        Errors error = BrokerConnections.errorOf(response);
+        if (error != Errors.NONE) {
+            client.say("gets " + error);
+        }
+        return response;
+    }
+}
