@@ -18,8 +18,6 @@ import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.config.NodeConfig;
-import io.walnut.node.net.FreePorts;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -39,35 +37,20 @@ class NamedLogsTest {
     @TempDir
     static Path directory = Path.of(".");
 
-    private static Node node;
+    private static Members members;
     private static Walnut walnut;
 
     @BeforeAll
     static void start() throws Exception {
-        List<Integer> ports = FreePorts.onLoopback(3);
-        NodeConfig config = NodeConfig.load(
-                null,
-                Map.of(),
-                Map.of(
-                        "node.id", "n1",
-                        "node.data-dir", directory.toString(),
-                        "node.bind-host", "127.0.0.1",
-                        "cluster.id", "test",
-                        "cluster.peers", "n1=127.0.0.1:%d:%d".formatted(ports.get(0), ports.get(1)),
-                        "peer.port", ports.get(0).toString(),
-                        "client.port", ports.get(1).toString(),
-                        "http.port", ports.get(2).toString(),
-                        "wal.segment-size", "16MiB"));
-        node = Node.start(config, failure -> {
-            throw new AssertionError(failure);
-        });
-        walnut = Walnut.connect("127.0.0.1:" + ports.get(1));
+        members = new Members(1);
+        members.startAll(directory);
+        walnut = Walnut.connect(members.endpoints());
     }
 
     @AfterAll
     static void stop() {
         walnut.close();
-        node.close();
+        members.close();
     }
 
     private static void append(String log, int records) {

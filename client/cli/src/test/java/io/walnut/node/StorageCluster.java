@@ -23,13 +23,11 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.ratis.server.impl.ElectionPause;
 import picocli.CommandLine;
@@ -39,7 +37,6 @@ final class StorageCluster implements AutoCloseable {
     final Members members;
     final Walnut walnut;
     private final Path directory;
-    private final Map<Integer, Node> running = new HashMap<>();
 
     /** For the nodes that are started from now on. */
     long heapBatches = IndexMaintenance.HEAP_BATCHES;
@@ -55,50 +52,37 @@ final class StorageCluster implements AutoCloseable {
     /** Starts no node yet. */
     StorageCluster(Path directory, Members members) {
         this.directory = directory;
-        this.members = members;
-        this.walnut = Walnut.builder()
-                .endpoints(members.endpoints())
-                .deadline(Duration.ofSeconds(60))
-                .build();
+        this.members = members.withRaftOptions(options -> options.withMaxEntryBytes(128 << 10)
+                .withSegmentBytes(256 << 10)
+                .withSnapshots(new RaftOptions.Snapshots(
+                        options.snapshots().everyBytes(), options.snapshots().every(), heapBatches, 0))
+                .withElectionTimeout(Duration.ofSeconds(3)));
+        this.walnut = members.client().build();
     }
 
     List<Integer> running() {
-        return running.keySet().stream().sorted().toList();
+        return members.running();
     }
 
     void start(int... nodes) throws Exception {
         for (int n : nodes) {
-            running.put(
-                    n,
-                    Node.start(
-                            members.config(n, "test", directory.resolve("n" + n)),
-                            options -> options.withMaxEntryBytes(128 << 10)
-                                    .withSegmentBytes(256 << 10)
-                                    .withSnapshots(new RaftOptions.Snapshots(
-                                            options.snapshots().everyBytes(),
-                                            options.snapshots().every(),
-                                            heapBatches,
-                                            0))
-                                    .withElectionTimeout(Duration.ofSeconds(3)),
-                            failure -> {
-                                throw new AssertionError(failure);
-                            }));
+            members.start(n, members.config(n, directory, Map.of()));
         }
     }
 
     void stop(int... nodes) {
-        IntStream.of(nodes).mapToObj(running::remove).toList().parallelStream().forEach(Node::close);
+        members.stop(nodes);
     }
 
     /** The long election timeout keeps the leader on a busy machine. Members without one need not wait for it. */
     void awaitReady() throws InterruptedException {
         await("all are ready", () -> {
-            running.keySet().stream()
+            running().stream()
                     .map(this::member)
                     .filter(member -> member.health().missingEntries().isEmpty())
                     .max(Comparator.comparingLong(member -> member.status().lastIndex()))
                     .ifPresent(member -> ElectionPause.standNow(member.division(), Duration.ofMillis(200)));
-            return running.values().stream().allMatch(node -> node.health().ready());
+            return members.areReady();
         });
     }
 
@@ -117,7 +101,7 @@ final class StorageCluster implements AutoCloseable {
         try {
             Field group = Node.class.getDeclaredField("group");
             group.setAccessible(true);
-            return (RaftGroupNode) group.get(running.get(n));
+            return (RaftGroupNode) group.get(members.node(n));
         } catch (ReflectiveOperationException e) {
             throw new LinkageError("a node has no group", e);
         }
@@ -130,8 +114,7 @@ final class StorageCluster implements AutoCloseable {
     /** Waits until all members have applied everything, and know that of each other. */
     void settle() throws InterruptedException {
         await("all have applied everything", () -> {
-            List<RaftGroupNode> all =
-                    running.keySet().stream().map(this::member).toList();
+            List<RaftGroupNode> all = running().stream().map(this::member).toList();
             long last = all.stream()
                     .mapToLong(member -> member.status().lastIndex())
                     .max()
@@ -147,7 +130,7 @@ final class StorageCluster implements AutoCloseable {
 
     void snapshot() throws Exception {
         settle();
-        for (int n : running.keySet()) {
+        for (int n : running()) {
             long _ = member(n).takeSnapshot();
         }
     }
@@ -158,8 +141,7 @@ final class StorageCluster implements AutoCloseable {
         var _ = storage().scrub();
         await(
                 "no damage",
-                () -> running.keySet().stream()
-                        .allMatch(n -> member(n).storage().damagedPlaces() == 0));
+                () -> running().stream().allMatch(n -> member(n).storage().damagedPlaces() == 0));
         assertThat(hash().hash()).isEqualTo(hash);
     }
 
@@ -207,6 +189,6 @@ final class StorageCluster implements AutoCloseable {
     @Override
     public void close() {
         walnut.close();
-        stop(running.keySet().stream().mapToInt(n -> n).toArray());
+        members.close();
     }
 }

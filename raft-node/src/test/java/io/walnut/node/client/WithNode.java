@@ -5,13 +5,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.walnut.client.LogReader;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
-import io.walnut.node.Node;
-import io.walnut.node.config.NodeConfig;
-import io.walnut.node.net.FreePorts;
+import io.walnut.node.Members;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.TestInstance;
@@ -20,34 +17,22 @@ import org.junit.jupiter.api.io.TempDir;
 /** Gives the tests of a class a node and a client. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 abstract class WithNode {
-    private Node node;
+    private Members members;
     String endpoint;
     Walnut walnut;
 
     @BeforeAll
     void startNode(@TempDir Path directory) throws Exception {
-        List<Integer> ports = FreePorts.onLoopback(3);
-        Map<String, String> settings = Map.of(
-                "node.id", "n1",
-                "node.data-dir", directory.toString(),
-                "node.bind-host", "127.0.0.1",
-                "cluster.id", "test",
-                "cluster.peers", "n1=127.0.0.1:%d:%d".formatted(ports.get(0), ports.get(1)),
-                "peer.port", ports.get(0).toString(),
-                "client.port", ports.get(1).toString(),
-                "http.port", ports.get(2).toString(),
-                "wal.segment-size", "16MiB");
-        node = Node.start(NodeConfig.load(null, Map.of(), settings), failure -> {
-            throw new AssertionError(failure);
-        });
-        endpoint = "127.0.0.1:" + ports.get(1);
+        members = new Members(1);
+        members.startAll(directory);
+        endpoint = members.endpoints();
         walnut = Walnut.connect(endpoint);
     }
 
     @AfterAll
     void stopNode() {
         walnut.close();
-        node.close();
+        members.close();
     }
 
     static Record record(String value) {

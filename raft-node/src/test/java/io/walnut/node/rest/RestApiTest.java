@@ -37,7 +37,7 @@ class RestApiTest {
     void start(@TempDir Path directory) throws Exception {
         cluster = new RestCluster(directory, 3, this::intercept);
         leader = cluster.at(cluster.leader());
-        api = cluster.at((cluster.leader() + 1) % 3);
+        api = cluster.at(cluster.leader() % 3 + 1);
     }
 
     private CompletableFuture<? extends MessageLite> intercept(PeerCall call, PeerCall.Handler next) {
@@ -260,7 +260,7 @@ class RestApiTest {
             assertThat(refused.header("access-control-allow-origin")).isEmpty();
         }
         api.get("records/web", "Sec-Fetch-Site", "same-site").expect(403, "foreign_origin");
-        try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), cluster.port(0))) {
+        try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), cluster.port(1))) {
             socket.getOutputStream()
                     .write("GET /v1/records/web HTTP/1.1\r\nHost: other.example.org\r\nConnection: close\r\n\r\n"
                             .getBytes(UTF_8));

@@ -28,14 +28,14 @@ class RestFailoverTest {
     void changesGoToTheNextLeaderAndWithoutOneAnEventSourceReconnects(@TempDir Path directory) throws Exception {
         try (RestCluster cluster = new RestCluster(directory, 3)) {
             int leader = cluster.leader();
-            RestCalls api = cluster.at((leader + 1) % 3);
+            RestCalls api = cluster.at(leader % 3 + 1);
             api.put("logs/a").expect(201);
-            cluster.nodes.get(leader).stop();
+            cluster.members.node(leader).stop();
             cluster.client.createLog("waits-for-the-election");
             api.post("records/a", "x").expect(200);
             assertThat(api.get("records/a").values()).containsExactly("x");
 
-            cluster.nodes.get((leader + 2) % 3).close();
+            cluster.members.node((leader + 1) % 3 + 1).close();
             try (var events = api.tail("a", "Accept", "text/event-stream", "Last-Event-ID", "1:0")) {
                 var problem = events.next("problem");
                 assertThat(problem.id()).isEqualTo("1:0");
@@ -51,7 +51,7 @@ class RestFailoverTest {
         try (var threads = Executors.newVirtualThreadPerTaskExecutor();
                 RestCluster cluster = new RestCluster(directory, 3, silence)) {
             int leader = cluster.leader();
-            RestCalls api = cluster.at((leader + 1) % 3);
+            RestCalls api = cluster.at(leader % 3 + 1);
             api.put("logs/a").expect(201);
             silence.changes.release(8);
             var sent = Stream.generate(() -> threads.submit(() -> api.post("records/a", "lost")))
@@ -63,7 +63,7 @@ class RestFailoverTest {
             var read = threads.submit(() -> api.get("logs/a"));
             await("the barrier is at the leader", () -> silence.barriers.availablePermits() == 0);
 
-            new ClusterMembers(cluster.client).transferLeader("n" + (leader + 2) % 3);
+            new ClusterMembers(cluster.client).transferLeader("n" + ((leader + 1) % 3 + 1));
 
             for (var change : sent) {
                 change.get(15, TimeUnit.SECONDS).expect(504, "outcome_unknown");
@@ -80,7 +80,7 @@ class RestFailoverTest {
         try (var threads = Executors.newVirtualThreadPerTaskExecutor();
                 RestCluster cluster = new RestCluster(directory, 3, silence)) {
             int leader = cluster.leader();
-            int follower = (leader + 1) % 3;
+            int follower = leader % 3 + 1;
             int port = cluster.port(follower);
             cluster.at(follower).put("logs/a").expect(201);
             silence.changes.release();
@@ -89,7 +89,7 @@ class RestFailoverTest {
             try (Socket slow = postWithoutBody(port);
                     Socket stalled = postWithoutBody(port)) {
                 var stopped = threads.submit(() -> {
-                    cluster.nodes.get(follower).stop();
+                    cluster.members.node(follower).stop();
                     return true;
                 });
                 await("the port refuses connections", () -> refusesConnections(port));

@@ -31,7 +31,7 @@ class RestGuideTest {
             for (var example : examples) {
                 assertThat(example.group(1)).contains("localhost:7425");
                 run(
-                        example.group(1).replace(":7425", ":" + cluster.port(0)),
+                        example.group(1).replace(":7425", ":" + cluster.port(1)),
                         example.group(2).strip());
             }
         }

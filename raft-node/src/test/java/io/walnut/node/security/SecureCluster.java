@@ -9,10 +9,10 @@ import io.grpc.ManagedChannel;
 import io.grpc.TlsChannelCredentials;
 import io.walnut.client.Tls;
 import io.walnut.client.Walnut;
+import io.walnut.node.Members;
 import io.walnut.node.Node;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.net.FreePorts;
 import io.walnut.pem.Pem;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -22,14 +22,10 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.security.KeyStore;
 import java.security.cert.X509Certificate;
-import java.time.Duration;
 import java.util.Deque;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
@@ -43,16 +39,17 @@ public final class SecureCluster implements AutoCloseable {
 
     final Path directory;
     final TestAuthority authority;
-    private final int members;
-    private final List<Integer> ports;
+    private final Members members;
     private final Deque<AutoCloseable> opened = new ConcurrentLinkedDeque<>();
 
-    public SecureCluster(Path directory, int members, String access) throws IOException {
+    public SecureCluster(Path directory, int count, String access) throws IOException {
         this.directory = directory;
-        this.members = members;
+        this.members = new Members(count)
+                .with("cluster.id", "secure")
+                .with("tls.dir", directory + "/tls-n{n}")
+                .with("access.file", directory + "/access.yaml");
         this.authority = TestAuthority.at(directory.resolve("ca"));
-        this.ports = FreePorts.onLoopback(3 * members);
-        for (int n = 1; n <= members; n++) {
+        for (int n = 1; n <= count; n++) {
             authority.issue(tls(n), "peer:n" + n, HOSTS);
         }
         access(access);
@@ -70,31 +67,16 @@ public final class SecureCluster implements AutoCloseable {
     }
 
     int port(int n, String kind) {
-        return ports.get(3 * (n - 1) + List.of("client", "peer", "http").indexOf(kind));
+        return members.port(n, kind);
     }
 
     public NodeConfig config(int n, Map<String, String> more) throws ConfigException {
-        Map<String, String> keys = new HashMap<>();
-        keys.put("node.id", "n" + n);
-        keys.put("node.data-dir", directory.resolve("n" + n).toString());
-        keys.put("node.bind-host", "127.0.0.1");
-        keys.put("cluster.id", "secure");
-        keys.put(
-                "cluster.peers",
-                IntStream.rangeClosed(1, members)
-                        .mapToObj(i -> "n%d=127.0.0.1:%d:%d".formatted(i, port(i, "peer"), port(i, "client")))
-                        .collect(Collectors.joining(",")));
-        keys.put("client.port", "" + port(n, "client"));
-        keys.put("http.port", "" + port(n, "http"));
-        keys.put("wal.segment-size", "16MiB");
-        keys.put("tls.dir", tls(n).toString());
-        keys.put("access.file", directory.resolve("access.yaml").toString());
-        keys.putAll(more);
-        return NodeConfig.load(null, Map.of(), keys);
+        return members.config(n, directory, more);
     }
 
     public Node start(int n, Map<String, String> more) throws Exception {
-        Node node = Node.start(config(n, more), Throwable::printStackTrace);
+        members.start(n, config(n, more));
+        Node node = members.node(n);
         opened.push(node);
         return node;
     }
@@ -109,12 +91,7 @@ public final class SecureCluster implements AutoCloseable {
     }
 
     public Walnut.Builder client(Path identity) {
-        return Walnut.builder()
-                .deadline(Duration.ofSeconds(60))
-                .tls(Tls.fromDirectory(identity))
-                .endpoints(IntStream.rangeClosed(1, members)
-                        .mapToObj(n -> "127.0.0.1:" + port(n, "client"))
-                        .collect(Collectors.joining(",")));
+        return members.client().tls(Tls.fromDirectory(identity));
     }
 
     /** Connects to the first node with gRPC alone, which shows whatever certificate it is given. */

@@ -3,27 +3,14 @@ package io.walnut.node.kafka;
 import static io.walnut.testing.Await.await;
 
 import io.walnut.client.Walnut;
-import io.walnut.node.Node;
-import io.walnut.node.config.NodeConfig;
-import io.walnut.node.net.FreePorts;
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
-import java.net.URI;
-import java.nio.charset.StandardCharsets;
+import io.walnut.node.Members;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.OptionalDouble;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.IntFunction;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -33,67 +20,42 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /** Nodes with a Kafka port in this process, numbered from 1. The caller closes the Kafka clients that it gets. */
 public final class KafkaCluster implements AutoCloseable {
-    private static final List<String> PORT_KINDS = List.of("client", "peer", "http", "kafka", "rest");
-
     private final Path directory;
-    private final int size;
     private final Map<String, String> settings;
-    private final List<Integer> ports;
-    private final Map<Integer, Node> running = new ConcurrentHashMap<>();
+    private final Members members;
     private final Walnut walnut;
 
     /** Starts the nodes, and waits until all are ready. In the value of a setting, {@code {n}} stands for the node's number. */
     public KafkaCluster(Path directory, int size, Map<String, String> settings) throws Exception {
         this.directory = directory;
-        this.size = size;
         this.settings = settings;
-        this.ports = FreePorts.onLoopback(PORT_KINDS.size() * size);
-        for (int n = 1; n <= size; n++) {
-            start(n);
-        }
-        this.walnut = Walnut.builder()
-                .deadline(Duration.ofSeconds(60))
-                .endpoints(each(n -> "127.0.0.1:" + port(n, "client")))
-                .build();
-        awaitReady();
+        this.members = new Members(size)
+                .withPort("kafka")
+                .withPort("rest")
+                .with("cluster.id", "kafka-test")
+                .with("raft.election-timeout", "3s");
+        settings.forEach(members::with);
+        members.startAll(directory);
+        this.walnut = members.client().build();
     }
 
     public void start(int n) throws Exception {
-        Map<String, String> keys = new HashMap<>();
-        keys.put("node.id", "n" + n);
-        keys.put("node.data-dir", directory.resolve("n" + n).toString());
-        keys.put("node.bind-host", "127.0.0.1");
-        keys.put("cluster.id", "kafka-test");
-        keys.put("cluster.peers", each(i -> "n%d=127.0.0.1:%d:%d".formatted(i, port(i, "peer"), port(i, "client"))));
-        List.of("client", "http", "kafka", "rest").forEach(kind -> keys.put(kind + ".port", "" + port(n, kind)));
-        keys.put("wal.segment-size", "16MiB");
-        keys.put("raft.election-timeout", "3s");
-        settings.forEach((key, value) -> keys.put(key, value.replace("{n}", "" + n)));
-        running.put(n, Node.start(NodeConfig.load(null, Map.of(), keys), Throwable::printStackTrace));
+        settings.forEach(members::with); // a test may have changed them
+        members.start(n, members.config(n, directory, Map.of()));
     }
 
     /** Closes a node without handing over its leadership. */
     public void stop(int n) {
-        Objects.requireNonNull(running.remove(n)).close();
+        members.stop(n);
     }
 
     public void awaitReady() {
-        await(
-                "all running nodes are ready",
-                () -> running.values().stream().allMatch(node -> node.health().ready()));
+        members.awaitReady();
     }
 
     /** Waits for a leader, and returns its number. */
     public int leader() {
-        AtomicInteger leader = new AtomicInteger();
-        await("there is a leader", () -> {
-            leader.set(running.keySet().stream()
-                    .filter(n -> metric(n, "walnut_is_leader") == 1)
-                    .findAny()
-                    .orElse(0));
-            return leader.get() != 0;
-        });
-        return leader.get();
+        return members.leader();
     }
 
     /** Returns the value of a metric without labels. */
@@ -102,26 +64,16 @@ public final class KafkaCluster implements AutoCloseable {
     }
 
     public OptionalDouble findMetric(int n, String name) {
-        try (InputStream page = URI.create("http://127.0.0.1:" + port(n, "http") + "/metrics")
-                .toURL()
-                .openStream()) {
-            return new String(page.readAllBytes(), StandardCharsets.UTF_8)
-                    .lines()
-                    .filter(line -> line.startsWith(name + " "))
-                    .mapToDouble(line -> Double.parseDouble(line.substring(name.length())))
-                    .findFirst();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+        return members.metric(n, name);
     }
 
     /** Returns the "client", "peer", "http", "kafka" or "rest" port of a node. */
     public int port(int n, String kind) {
-        return ports.get(PORT_KINDS.size() * (n - 1) + PORT_KINDS.indexOf(kind));
+        return members.port(n, kind);
     }
 
     public String bootstrapServers() {
-        return each(n -> "127.0.0.1:" + port(n, "kafka"));
+        return members.addresses("kafka");
     }
 
     public Walnut walnut() {
@@ -160,13 +112,9 @@ public final class KafkaCluster implements AutoCloseable {
         return all;
     }
 
-    private String each(IntFunction<String> text) {
-        return IntStream.rangeClosed(1, size).mapToObj(text).collect(Collectors.joining(","));
-    }
-
     @Override
     public void close() {
         walnut.close();
-        List.copyOf(running.keySet()).forEach(this::stop);
+        members.close();
     }
 }
