@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static io.walnut.node.CommandResult.run;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -71,7 +72,7 @@ class AbortedRecordsTest {
     }
 
     private List<String> tail(int lines) {
-        return cluster.run(TailCommand::new, "-n", "" + lines, "log")
+        return run(cluster, TailCommand::new, "-n", "" + lines, "log")
                 .output()
                 .lines()
                 .toList();
@@ -88,7 +89,8 @@ class AbortedRecordsTest {
     }
 
     private String describe() {
-        return cluster.run(
+        return run(
+                        cluster,
                         terminal -> Objects.requireNonNull(LogCommand.withSubcommands(terminal)
                                         .getSubcommands()
                                         .get("describe"))
@@ -126,7 +128,7 @@ class AbortedRecordsTest {
     }
 
     private long clean() throws InterruptedException {
-        return cluster.storage().clean().values().stream()
+        return cluster.clean().stream()
                 .mapToLong(report -> report.getFreedBytes())
                 .sum();
     }
@@ -137,7 +139,7 @@ class AbortedRecordsTest {
         end(true);
         appendInTransaction("debit");
         var tail = new FutureTask<>(
-                () -> cluster.run(TailCommand::new, "-f", "-n", "0", "log").output());
+                () -> run(cluster, TailCommand::new, "-f", "-n", "0", "log").output());
         Thread printer = Thread.ofPlatform().daemon().start(tail);
         await(
                 "the tail has its start",

@@ -1,13 +1,13 @@
 package io.walnut.node;
 
+import static io.walnut.node.StorageCluster.assertWhole;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.cli.cluster.ClusterHash;
-import io.walnut.cli.cluster.StorageCommand;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.node.StorageCluster.Hash;
 import io.walnut.node.raft.GroupDirectories;
 import io.walnut.node.raft.Rot;
 import java.io.IOException;
@@ -52,19 +52,19 @@ class CleanerTest {
     @Test
     void aQuietLogKeepsItsRecordsAndNotTheSegmentsAroundThem() throws Exception {
         try (StorageCluster cluster = filled()) {
-            assertThat(cluster.storage().clean().values())
+            assertThat(cluster.clean())
                     .allSatisfy(report -> assertThat(report.getFreedBytes()).isLessThan(BUSY_BYTES));
             cluster.walnut.trim("busy", 59);
-            String hash = cluster.hash().hash();
+            Hash hash = cluster.hash();
             cluster.settle();
 
-            assertThat(cluster.run(StorageCommand.Clean::new).exitCode()).isZero();
+            assertWhole(cluster.clean());
             for (int n = 1; n <= 3; n++) {
                 assertThat(bytes(cluster.group(n)))
                         .as("with the active and the prepared segment")
                         .isLessThan(22L * BUSY_BYTES);
             }
-            assertThat(cluster.hash().hash()).isEqualTo(hash);
+            assertThat(cluster.hash()).isEqualTo(hash);
 
             cluster.stop(1, 2, 3);
             cluster.record(1, "quiet", 20).flip();
@@ -86,16 +86,16 @@ class CleanerTest {
                 cluster.append("quiet", i, 100);
                 cluster.snapshot();
             }
-            String hash = ClusterHash.of(cluster.walnut).members().getFirst().hash();
+            Hash hash = cluster.hash();
 
-            var _ = cluster.storage().clean();
+            cluster.clean();
             for (int n = 1; n <= 2; n++) {
                 assertThat(Rot.files(cluster.group(n).resolve("wal"), ".seg")).hasSizeLessThan(30);
             }
             cluster.stop(1, 2);
             cluster.start(1, 2, 3);
             cluster.awaitReady();
-            assertThat(cluster.hash().hash()).isEqualTo(hash);
+            assertThat(cluster.hash()).isEqualTo(hash);
             assertThat(Rot.files(cluster.group(3).resolve("snapshots"), ""))
                     .as("it needed no snapshot")
                     .isEmpty();
@@ -112,10 +112,10 @@ class CleanerTest {
             fill(cluster, 80, 100);
             cluster.walnut.trim("busy", 100);
             cluster.settle();
-            var _ = cluster.storage().clean();
+            cluster.clean();
             assertThat(cluster.record(1, "busy", 80).file()).exists();
             assertThatThrownBy(() -> cluster.record(1, "busy", 62)).hasMessageContaining("does not have");
-            String hash = ClusterHash.of(cluster.walnut).members().getFirst().hash();
+            Hash hash = cluster.hash();
 
             cluster.record(3, "busy", 62).flip();
             cluster.start(3);

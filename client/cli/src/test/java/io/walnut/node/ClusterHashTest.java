@@ -1,5 +1,7 @@
 package io.walnut.node;
 
+import static io.walnut.node.CommandResult.run;
+import static io.walnut.testing.Await.awaitPresent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.CallOptions;
@@ -24,6 +26,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -38,12 +41,12 @@ class ClusterHashTest {
                 cluster.walnut.createLog(log);
             }
             cluster.append("a", 0, 10);
-            String one = cluster.hash().hash();
+            String one = hash(cluster).hash();
             cluster.walnut.append("b", Record.of(new byte[1]), Record.of(new byte[1]), Record.of(new byte[1]));
             cluster.append("z", 0, 10);
             cluster.walnut.trim("b", 1);
 
-            ClusterHash.Member whole = cluster.hash().members().getFirst();
+            ClusterHash.Member whole = hash(cluster).members().getFirst();
             assertThat(whole.records()).isEqualTo(4);
             assertThat(whole.hash()).isNotEqualTo(one);
             List<HashResponse> parts = new ArrayList<>();
@@ -58,13 +61,13 @@ class ClusterHashTest {
 
             cluster.walnut.trim("b", 3);
             cluster.walnut.delete("z");
-            assertThat(cluster.hash().hash()).isEqualTo(one);
+            assertThat(hash(cluster).hash()).isEqualTo(one);
             cluster.stop(3);
             alterWithGoodChecksums(cluster.group(3).resolve("wal"));
             cluster.start(3);
             cluster.awaitReady();
-            assertThat(cluster.hash().agrees()).isFalse();
-            assertThat(cluster.run(HashCommand::new)).satisfies(ran -> {
+            assertThat(hash(cluster).agrees()).isFalse();
+            assertThat(run(cluster, HashCommand::new)).satisfies(ran -> {
                 assertThat(ran.exitCode()).isEqualTo(ExitCode.DAMAGED);
                 assertThat(ran.output()).containsPattern("n1 +1 +" + one).contains("different records");
             });
@@ -78,7 +81,7 @@ class ClusterHashTest {
             cluster.walnut.createLog("busy");
             cluster.walnut.createLog("kept");
             cluster.append("kept", 0, 10);
-            String expected = cluster.hash().hash();
+            String expected = hash(cluster).hash();
             ClientInterceptor replacesTheRecord = new ClientInterceptor() {
                 @Override
                 public <Q, R> ClientCall<Q, R> interceptCall(
@@ -120,5 +123,13 @@ class ClusterHashTest {
                             },
                             null);
         }
+    }
+
+    /** Returns the hashes once every member has answered, which it cannot during an election. */
+    private static ClusterHash hash(StorageCluster cluster) {
+        return awaitPresent(
+                "all members have a hash",
+                () -> Optional.of(ClusterHash.of(cluster.walnut))
+                        .filter(hash -> hash.members().stream().allMatch(member -> member.failure() == null)));
     }
 }

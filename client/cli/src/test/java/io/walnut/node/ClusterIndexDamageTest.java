@@ -1,18 +1,20 @@
 package io.walnut.node;
 
+import static io.walnut.node.StorageCluster.assertWhole;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.cli.cluster.ClusterHash;
-import io.walnut.cli.cluster.StorageCommand;
 import io.walnut.client.ReadOptions;
 import io.walnut.client.Walnut;
+import io.walnut.node.StorageCluster.Hash;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.protocol.admin.v1.HashRequest;
+import io.walnut.protocol.admin.v1.StorageReport;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.io.IOException;
@@ -48,7 +50,7 @@ class ClusterIndexDamageTest {
     @SuppressWarnings("NullAway.Init") // by start
     private StorageCluster cluster;
 
-    private String hash = "";
+    private Hash hash = new Hash(0, 0, 0);
     private int records;
 
     /** Returns when every member has at least three files, and a snapshot of them. */
@@ -65,7 +67,7 @@ class ClusterIndexDamageTest {
             awaitFlush();
         }
         cluster.snapshot();
-        hash = cluster.hash().hash();
+        hash = cluster.hash();
     }
 
     @AfterEach
@@ -120,8 +122,7 @@ class ClusterIndexDamageTest {
     }
 
     private void scrubAndExpectWhole() throws Exception {
-        StorageCluster.Ran scrub = cluster.run(StorageCommand.Scrub::new);
-        assertThat(scrub.exitCode()).as(scrub.output()).isZero();
+        assertWhole(cluster.scrub());
         for (int n : cluster.running()) {
             for (String name : files(n).files()) {
                 Path file = cluster.group(n).resolve(LogsState.DIRECTORY).resolve(name);
@@ -137,7 +138,7 @@ class ClusterIndexDamageTest {
                 }
             }
         }
-        assertThat(cluster.hash().hash()).isEqualTo(hash);
+        assertThat(cluster.hash()).isEqualTo(hash);
     }
 
     private static void verify(Path file) throws IOException {
@@ -237,7 +238,7 @@ class ClusterIndexDamageTest {
                 () -> !files(1).files().contains(first) && !files(2).files().contains(last));
         cluster.start(3);
         cluster.awaitReady();
-        assertThat(cluster.hash().hash()).isEqualTo(hash);
+        assertThat(cluster.hash()).isEqualTo(hash);
     }
 
     @Test
@@ -248,7 +249,7 @@ class ClusterIndexDamageTest {
             int follower = member(false);
             cluster.walnut.trim("a", instances.size());
             cluster.settle();
-            hash = cluster.hash().hash();
+            hash = cluster.hash();
             ((WalRaftLog) leader.division().getRaftLog()).purgeAllBefore(leader.takeSnapshot());
             cluster.stop(follower);
             for (String name : List.of("wal", "snapshots", "spare", LogsState.DIRECTORY)) {
@@ -259,7 +260,7 @@ class ClusterIndexDamageTest {
             cluster.start(follower);
 
             cluster.awaitReady();
-            assertThat(cluster.hash().hash()).isEqualTo(hash);
+            assertThat(cluster.hash()).isEqualTo(hash);
             assertThat(cluster.member(follower).latestSnapshot()).isPositive();
         }
     }
@@ -279,7 +280,7 @@ class ClusterIndexDamageTest {
         cluster.walnut.trim("a", 1);
         cluster.settle();
 
-        assertThat(ClusterHash.of(cluster.walnut).members().getFirst().failure())
+        assertThatThrownBy(() -> cluster.hashAt(1, HashRequest.newBuilder()))
                 .hasMessageContaining("cannot read the index file")
                 .hasMessageNotContaining("internal error");
         for (boolean leads : List.of(false, true)) {
@@ -313,11 +314,10 @@ class ClusterIndexDamageTest {
         cluster.start(1);
         cluster.awaitReady();
 
-        assertThat(cluster.run(StorageCommand.Scrub::new).exitCode()).isEqualTo(7);
+        StorageReport report = cluster.scrub().getFirst();
+        assertThat(report.getDamagedPlaces()).isOne();
+        assertThat(report.getPlacesList()).anyMatch(place -> !place.getLost());
         assertThat(cluster.member(1).storage().damagedPlaces()).isEqualTo(1);
-        StorageCluster.Ran damage = cluster.run(StorageCommand.Damage::new);
-        assertThat(damage.exitCode()).isEqualTo(7);
-        assertThat(damage.output()).contains("damaged");
         assertThatThrownBy(() -> cluster.member(1).snapshots().hold(1))
                 .isInstanceOf(WalCorruptException.class)
                 .hasMessageContaining("lost an index file");
@@ -328,7 +328,7 @@ class ClusterIndexDamageTest {
         }
         cluster.start(1);
         cluster.awaitReady();
-        assertThat(cluster.hash().hash()).isEqualTo(hash);
-        assertThat(cluster.run(StorageCommand.Scrub::new).exitCode()).isZero();
+        assertThat(cluster.hash()).isEqualTo(hash);
+        assertWhole(cluster.scrub());
     }
 }

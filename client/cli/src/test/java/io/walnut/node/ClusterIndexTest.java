@@ -4,6 +4,7 @@ import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.client.LogSettings;
+import io.walnut.node.StorageCluster.Hash;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.WalRaftLog;
@@ -69,14 +70,14 @@ class ClusterIndexTest {
             awaitFiles(cluster);
             cluster.snapshot();
             fill(cluster, 150, 170);
-            String hash = cluster.hash().hash();
+            Hash hash = cluster.hash();
             assertThat(indexFiles(cluster.group(1).resolve("snapshots"))).isNotEmpty();
 
             cluster.stop(1, 2, 3);
             DurableFiles.deleteTree(cluster.group(2).resolve(LogsState.DIRECTORY)); // its snapshot has links
             cluster.start(1, 2, 3);
             cluster.awaitReady();
-            assertThat(cluster.hash().hash()).isEqualTo(hash);
+            assertThat(cluster.hash()).isEqualTo(hash);
 
             cluster.walnut.trim("a", 50);
             cluster.walnut.trim("b", 25);
@@ -85,10 +86,10 @@ class ClusterIndexTest {
                 RaftGroupNode member = cluster.member(n);
                 ((WalRaftLog) member.division().getRaftLog()).purgeAllBefore(member.takeSnapshot());
             }
-            hash = cluster.hash().hash();
+            hash = cluster.hash();
             cluster.restartEmpty(3);
             cluster.awaitReady();
-            assertThat(cluster.hash().hash()).isEqualTo(hash);
+            assertThat(cluster.hash()).isEqualTo(hash);
             assertThat(indexFiles(cluster.group(3).resolve("snapshots")))
                     .as("it has taken no snapshot of its own")
                     .isNotEmpty();

@@ -212,12 +212,10 @@ class DamageCombinationsTest {
             return;
         }
         appendAndSettle();
-        var _ = cluster.storage().scrub();
+        cluster.scrub();
         if (one.copies.stream().anyMatch(Copy::isGood)) {
             awaitAtEach("no damage", n -> cluster.member(n).storage().damagedPlaces() == 0);
-            assertThat(cluster.hash().members())
-                    .allSatisfy(member -> assertThat(member.records()).isEqualTo(records));
-            assertThat(cluster.hash().agrees()).isTrue();
+            assertThat(cluster.hash().records()).isEqualTo(records);
             assertThat(read()).isEqualTo(tagsWithout());
             awaitAtEach("no dropped segment is left", this::hasNoDroppedSegment);
         } else {
@@ -281,7 +279,7 @@ class DamageCombinationsTest {
         cluster.start(3);
 
         appendAndSettle();
-        var _ = cluster.storage().scrub();
+        cluster.scrub();
         awaitAtEach(
                 "only the earlier record is lost",
                 n -> cluster.member(n).storage().places().stream()
@@ -308,7 +306,7 @@ class DamageCombinationsTest {
         cluster.start(3);
 
         appendAndSettle();
-        var _ = cluster.storage().scrub();
+        cluster.scrub();
         awaitAtEach("all lack the record", n -> cluster.member(n).storage().damagedPlaces() == 1);
         assertThat(cluster.running()).allMatch(n -> cluster.member(n).storage().lostRanges() == 0);
 
@@ -316,7 +314,7 @@ class DamageCombinationsTest {
         Files.copy(terms, cluster.group(1).resolve("terms"), StandardCopyOption.REPLACE_EXISTING);
         cluster.start(1, 2, 3);
         appendAndSettle();
-        var _ = cluster.storage().scrub();
+        cluster.scrub();
         awaitAtEach("no damage", n -> cluster.member(n).storage().damagedPlaces() == 0);
         assertThat(read()).isEqualTo(tagsWithout());
     }

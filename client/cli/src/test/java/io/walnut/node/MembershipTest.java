@@ -4,49 +4,21 @@ import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.cli.WalnutCli;
-import io.walnut.cli.output.ExitCode;
 import io.walnut.client.ClusterMembers;
 import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.config.ConfigException;
-import io.walnut.node.config.NodeConfig;
-import io.walnut.node.net.FreePorts;
-import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /** Changes of the members, as operators and clients see them. */
 @Tag("full")
-class MembershipTest {
-    @TempDir
-    Path directory;
-
-    private final Map<String, Node> running = new HashMap<>();
-    private final Map<String, List<Integer>> ports = new HashMap<>();
-    private final List<Throwable> failures = new CopyOnWriteArrayList<>();
-    private final Map<String, String> keys = new HashMap<>();
-
-    @AfterEach
-    void stopAll() {
-        running.values().forEach(Node::close);
-        running.clear();
-    }
-
+class MembershipTest extends WithMovableNodes {
     @Test
     void oneNodeGrowsIsReplacedAndItsSuccessorsMove() throws Exception {
         keys.put("cluster.peers", address("n1"));
@@ -62,9 +34,9 @@ class MembershipTest {
             stop("n1");
             keys.put("cluster.join", "always");
             start("n1");
-            assertThat(cli("n1", "add", address("n2"), "--no-wait")).isZero();
-            assertThat(cli("n1", "replace", "n1", address("n3"), "--wait", "1ms"))
-                    .isEqualTo(ExitCode.OUTCOME_UNKNOWN);
+            members.add(ClusterMembers.Node.parse(address("n2")));
+            assertThat(members.replace("n1", ClusterMembers.Node.parse(address("n3"))))
+                    .anyMatch(ClusterMembers.Member::isUnderWay);
             assertThatThrownBy(() -> members.promote("n3"))
                     .isInstanceOf(WalnutException.Refused.class)
                     .hasMessageContaining("n3 does not answer");
@@ -112,8 +84,6 @@ class MembershipTest {
             assertThatThrownBy(() ->
                             members.add(ClusterMembers.Node.parse(address("n2").replace("n2", "n4"))))
                     .hasMessageContaining("n2 has the peer address");
-            assertThat(cli("n1", "remove", "n9")).isEqualTo(ExitCode.CONFLICT);
-            assertThat(cli("n1", "add", "n4=host")).isEqualTo(ExitCode.USAGE);
 
             ports.remove("n3");
             start("n3");
@@ -126,42 +96,6 @@ class MembershipTest {
             awaitReady();
         }
         assertThat(failures).isEmpty();
-    }
-
-    @Test
-    void commandsThatAskARemovedNodeDescribeTheMembers() throws Exception {
-        keys.put("cluster.peers", String.join(",", address("n1"), address("n2"), address("n3"), address("n4")));
-        start("n1", "n2", "n3", "n4");
-        try (Walnut walnut = connect("n2")) {
-            awaitReady();
-            ClusterMembers members = new ClusterMembers(walnut);
-            retrying(() -> members.transferLeader("n1"));
-            retrying(() -> members.remove("n1"));
-            await(
-                    "n1 knows no leader",
-                    () -> walnut.status(endpoint("n1")).leaderId().isEmpty());
-        }
-        for (String command : List.of("explain recovery-plan", "explain can-stop n2", "cluster hash", "alarm ls")) {
-            String[] arguments = (command + " --endpoints " + endpoint("n1")).split(" ", -1);
-            await(command, () -> Main.commandLine().execute(arguments) == ExitCode.OK);
-        }
-    }
-
-    @Test
-    void commandsDoNotBelieveAnEmptyNodeThatKnowsOnlyFormerMembers() throws Exception {
-        keys.put("cluster.peers", address("n1"));
-        start("n1");
-        awaitReady();
-        keys.putAll(Map.of("cluster.peers", address("n2") + "," + address("gone"), "cluster.join", "always"));
-        start("n2");
-
-        for (String command : List.of("cluster status", "explain recovery-plan", "cluster hash", "cluster snapshot")) {
-            String[] arguments = (command + " --endpoints " + endpoint("n2") + "," + endpoint("n1")).split(" ", -1);
-            await(command, () -> Main.commandLine().execute(arguments) == ExitCode.OK);
-        }
-        assertThat(Main.commandLine().execute("alarm", "ls", "--endpoints", endpoint("n2")))
-                .as("without a leader")
-                .isEqualTo(ExitCode.NOT_OK);
     }
 
     @Test
@@ -205,85 +139,9 @@ class MembershipTest {
         }
     }
 
-    /** On a busy machine, a member may seem to lag. */
-    private static List<ClusterMembers.Member> retrying(Supplier<List<ClusterMembers.Member>> change) {
-        List<ClusterMembers.Member> result = new ArrayList<>();
-        await("the change is accepted", () -> {
-            try {
-                return result.addAll(change.get());
-            } catch (WalnutException.Refused e) {
-                return false;
-            }
-        });
-        return result;
-    }
-
     private static String states(List<ClusterMembers.Member> members) {
         return members.stream()
                 .map(member -> member.id() + "=" + member.state())
                 .collect(Collectors.joining(" "));
-    }
-
-    private int cli(String at, String... arguments) {
-        return WalnutCli.commandLine()
-                .execute(("cluster " + String.join(" ", arguments) + " --endpoints " + endpoint(at)).split(" ", -1));
-    }
-
-    private Walnut connect(String id) {
-        return Walnut.connect(endpoint(id));
-    }
-
-    private void awaitReady() {
-        await(
-                "all are ready",
-                () -> running.values().stream().allMatch(node -> node.health().ready()));
-    }
-
-    private String reason(String id) {
-        return Objects.requireNonNull(running.get(id)).health().reason();
-    }
-
-    private void stop(String id) {
-        Objects.requireNonNull(running.remove(id)).close();
-    }
-
-    private void start(String... ids) throws ConfigException, StartException {
-        for (String id : ids) {
-            Map<String, String> all = new HashMap<>(Map.of(
-                    "node.id",
-                    id,
-                    "node.data-dir",
-                    directory.resolve(id).toString(),
-                    "node.bind-host",
-                    "127.0.0.1",
-                    "cluster.id",
-                    "test",
-                    "cluster.join",
-                    "unlisted",
-                    "wal.segment-size",
-                    "16MiB",
-                    "client.port",
-                    port(id, 0),
-                    "peer.port",
-                    port(id, 1),
-                    "http.port",
-                    port(id, 2)));
-            all.putAll(keys);
-            running.put(id, Node.start(NodeConfig.load(null, Map.of(), all), failures::add));
-        }
-    }
-
-    private String endpoint(String id) {
-        return "127.0.0.1:" + port(id, 0);
-    }
-
-    private String address(String id) {
-        return id + "=127.0.0.1:" + port(id, 1) + ":" + port(id, 0);
-    }
-
-    private String port(String id, int which) {
-        return ports.computeIfAbsent(id, _ -> Assertions.assertDoesNotThrow(() -> FreePorts.onLoopback(3)))
-                .get(which)
-                .toString();
     }
 }

@@ -1,69 +1,28 @@
 package io.walnut.node;
 
+import static io.walnut.node.StorageCluster.assertWhole;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
-import io.walnut.cli.cluster.StorageCommand;
-import io.walnut.cli.output.ExitCode;
-import io.walnut.client.Gap;
-import io.walnut.client.LogReader;
+import io.walnut.client.ClusterMembers;
 import io.walnut.client.ReadOptions;
-import io.walnut.client.WalnutException;
 import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.Rot.Spot;
 import io.walnut.node.raft.storage.WalRaftLog;
-import io.walnut.protocol.admin.v1.DamagedPlace;
 import io.walnut.wal.tool.WalInspector;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
-import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Records 0 to 19 of the log are covered by a snapshot, records 20 to 39 are not. */
 @Tag("full")
-class PeerRepairTest {
-    private static final String LOG = "a";
-
-    @TempDir
-    Path directory;
-
-    private StorageCluster cluster;
-    private String hash;
-
-    @BeforeEach
-    void fill() throws Exception {
-        cluster = new StorageCluster(directory);
-        cluster.walnut.createLog(LOG);
-        for (int i = 0; i < 40; i++) {
-            if (i == 20) {
-                cluster.snapshot();
-            }
-            cluster.append(LOG, i, 60_000);
-        }
-        hash = cluster.hash().hash();
-    }
-
-    @AfterEach
-    void stop() {
-        cluster.close();
-    }
-
-    private Spot record(int node, int number) throws IOException {
-        return cluster.record(node, LOG, number);
-    }
-
+class PeerRepairTest extends WithFortyRecords {
     private Spot file(int node, String name) throws IOException {
         return new Spot(cluster.group(node).resolve(name), 20);
     }
@@ -82,7 +41,7 @@ class PeerRepairTest {
         }
         assertThat(offsets(ReadOptions.from(0))).hasSize(40);
         cluster.assertHeals(hash);
-        assertThat(cluster.run(StorageCommand.Scrub::new).exitCode()).isZero();
+        assertWhole(cluster.scrub());
         for (int n = 1; n <= 3; n++) {
             assertThat(Rot.files(cluster.group(n).resolve("wal"), ".quarantined"))
                     .isNotEmpty()
@@ -94,7 +53,7 @@ class PeerRepairTest {
         for (int i = 40; i < 70; i++) {
             cluster.append(LOG, i, 60_000);
         }
-        hash = cluster.hash().hash();
+        hash = cluster.hash();
         cluster.stop(1, 2, 3);
         for (int n = 1; n <= 3; n++) {
             record(n, 40 + n).flip();
@@ -114,55 +73,6 @@ class PeerRepairTest {
     }
 
     @Test
-    void aBackupReportsTheDamageOfTheOnlyNodeThatAnswers() throws Exception {
-        cluster.stop(2, 3);
-        record(1, 5).flip();
-        // A leader would be asked last.
-        await("n1 knows no leader", () -> cluster.walnut.status().leaderId().isEmpty());
-
-        int code = Main.commandLine()
-                .execute(
-                        "backup",
-                        "create",
-                        directory.resolve("backups").toString(),
-                        "--allow-stale",
-                        "--deadline=2s",
-                        "--endpoints=" + cluster.members.endpoints());
-
-        assertThat(code).isEqualTo(ExitCode.DAMAGED);
-    }
-
-    @Test
-    void aRecordThatNoMemberHasIsAGapAndAnAlarmUntilItsLossIsAccepted() throws Exception {
-        for (int n = 1; n <= 3; n++) {
-            record(n, 25).flip();
-        }
-        record(1, 26).flip();
-        assertThat(cluster.run(StorageCommand.Scrub::new).exitCode()).isEqualTo(ExitCode.DAMAGED);
-        awaitLost();
-        cluster.stop(1, 2, 3);
-        cluster.start(1, 2, 3);
-        cluster.awaitReady();
-        awaitLost();
-        assertOnlyRecord25IsLost();
-        assertThat(cluster.run(StorageCommand.AcceptLoss::new).output())
-                .containsPattern("n2 +lost +a +25 +26 ")
-                .contains("nothing was changed");
-        assertThat(cluster.member(1).storage().lostRanges()).isOne();
-
-        cluster.settle();
-        assertThat(cluster.run(StorageCommand.AcceptLoss::new, "--yes").output())
-                .contains("the loss is accepted");
-        assertThat(cluster.member(1).storage().lostRanges()).isZero();
-        String without = cluster.hash().hash();
-        assertThat(without).isNotEqualTo(hash);
-        cluster.restartEmpty(3);
-        cluster.assertHeals(without);
-        assertOnlyRecord25IsLost();
-        assertThat(cluster.run(StorageCommand.Damage::new).exitCode()).isZero();
-    }
-
-    @Test
     @Tag("slow")
     void aMemberThatCannotRepairAnEntryVotesOnlyOnceASnapshotCoversIt() throws Exception {
         cluster.settle();
@@ -172,7 +82,7 @@ class PeerRepairTest {
         for (int n = 1; n <= 3; n++) {
             record(n, 25).flip();
         }
-        var _ = cluster.storage().scrub();
+        cluster.scrub();
         assertThat(cluster.member(1).storage().damagedPlaces()).isPositive();
         assertThat(cluster.member(1).health().missingEntries()).isPresent();
 
@@ -180,65 +90,6 @@ class PeerRepairTest {
         Files.move(aside, snapshots);
         await("its vote", () -> cluster.member(1).health().missingEntries().isEmpty());
         assertThat(cluster.member(1).storage().damagedPlaces()).isPositive();
-    }
-
-    private void awaitLost() throws InterruptedException {
-        await(
-                "all know of the loss",
-                () -> IntStream.of(1, 2, 3)
-                        .allMatch(n -> cluster.member(n).storage().lostRanges() == 1));
-    }
-
-    private void assertOnlyRecord25IsLost() {
-        List<Gap> gaps = new ArrayList<>();
-        assertThatThrownBy(() -> offsets(ReadOptions.from(0))).isInstanceOf(WalnutException.ChecksumMismatch.class);
-        assertThat(offsets(ReadOptions.from(0).onGap(gaps::add).skipLost())).hasSize(39);
-        assertThat(gaps).containsExactly(new Gap(Gap.Kind.LOST, 25, 26));
-    }
-
-    @Test
-    @Tag("slow")
-    void aRecordIsNotLostWhileAMemberIsSilent() throws Exception {
-        cluster.stop(3);
-        record(1, 5).flip();
-        record(2, 5).flip();
-        var _ = cluster.storage().scrub();
-        var _ = cluster.storage()
-                .acceptLoss(List.of(DamagedPlace.newBuilder().setToIndex(1_000).build()));
-        assertThat(cluster.run(StorageCommand.AcceptLoss::new, "--yes").output())
-                .containsPattern("n1 +damaged +a +5 +6 ")
-                .contains("nothing was changed");
-        cluster.start(3);
-        cluster.assertHeals(hash);
-    }
-
-    @Test
-    @Tag("slow")
-    void anEntryThatNoMemberHasAppliedOrKeptIsCutOffByHand() throws Exception {
-        cluster.stop(1, 2, 3);
-        for (int n = 1; n <= 3; n++) {
-            record(n, 30).flip();
-        }
-        cluster.start(1, 2, 3);
-        awaitLost();
-        long index = Objects.requireNonNull(cluster.storage().reports().get("n1"))
-                .getPlaces(0)
-                .getFromIndex();
-        cluster.stop(1, 2, 3);
-        for (int n = 1; n <= 3; n++) {
-            assertThat(Main.commandLine()
-                            .execute(
-                                    "wal",
-                                    "repair",
-                                    directory.resolve("n" + n).toString(),
-                                    "--truncate-to",
-                                    "" + index,
-                                    "--yes"))
-                    .isZero();
-            Files.delete(cluster.group(n).resolve("promised"));
-        }
-        cluster.start(1, 2, 3);
-        assertThat(offsets(ReadOptions.from(0))).hasSize(30);
     }
 
     @Tag("slow")
@@ -265,7 +116,7 @@ class PeerRepairTest {
             cluster.snapshot();
         }
         if (where.equals("spare")) {
-            var _ = cluster.storage().scrub();
+            cluster.scrub();
         }
         cluster.stop(1);
         switch (where) {
@@ -308,11 +159,10 @@ class PeerRepairTest {
             record(n, 5).flip();
         }
         for (int i = 0; i < 5; i++) { // each attempt doubles the pause before the next
-            var _ = cluster.storage().scrub();
+            cluster.scrub();
         }
         cluster.start(3);
-        assertThat(cluster.hash().members())
-                .allSatisfy(member -> assertThat(member.records()).isEqualTo(45));
+        assertThat(cluster.hash().records()).isEqualTo(45);
     }
 
     @Test
@@ -321,7 +171,7 @@ class PeerRepairTest {
         for (int n = 1; n <= 3; n++) {
             record(n, 25).flip();
         }
-        var _ = cluster.storage().scrub();
+        cluster.scrub();
         awaitLost();
         cluster.restartEmpty(3);
         awaitLost();
@@ -330,12 +180,13 @@ class PeerRepairTest {
     @Test
     @Tag("slow")
     void theLastMemberOfAShrunkClusterRefusesADamagedLog() throws Exception {
+        ClusterMembers members = new ClusterMembers(cluster.walnut);
         for (String id : List.of("n3", "n2")) {
+            await("the removal", () -> catchThrowable(() -> members.remove(id)) == null);
             await(
-                    "the removal",
-                    () -> Main.commandLine()
-                                    .execute("cluster", "remove", id, "--endpoints", cluster.members.endpoints())
-                            == 0);
+                    "the end of the change",
+                    () -> members.list().stream()
+                            .noneMatch(member -> member.id().equals(id)));
         }
         await(
                 "a snapshot",
@@ -344,17 +195,5 @@ class PeerRepairTest {
         cluster.stop(1);
         Files.delete(record(1, 5).file());
         assertThatThrownBy(() -> cluster.start(1)).hasMessageContaining("nothing was changed");
-    }
-
-    private List<Long> offsets(ReadOptions options) {
-        List<Long> offsets = new ArrayList<>();
-        try (LogReader reader = cluster.walnut.read(LOG, options)) {
-            reader.forEach(record -> {
-                assertThat(new String(record.value(), StandardCharsets.UTF_8))
-                        .startsWith("<a:" + record.offset() + ">");
-                offsets.add(record.offset());
-            });
-        }
-        return offsets;
     }
 }

@@ -1,36 +1,37 @@
 package io.walnut.node;
 
 import static io.walnut.testing.Await.await;
+import static io.walnut.testing.Await.awaitPresent;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.cli.cluster.ClusterHash;
-import io.walnut.cli.cluster.ClusterStorage;
-import io.walnut.cli.output.Terminal;
+import io.grpc.MethodDescriptor;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
 import io.walnut.node.raft.GroupDirectories;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.protocol.admin.v1.HashRequest;
+import io.walnut.protocol.admin.v1.HashResponse;
+import io.walnut.protocol.admin.v1.HashServiceGrpc;
+import io.walnut.protocol.admin.v1.StorageReport;
+import io.walnut.protocol.admin.v1.StorageRequest;
+import io.walnut.protocol.admin.v1.StorageServiceGrpc;
 import io.walnut.wal.logs.machine.IndexMaintenance;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.PrintStream;
 import java.lang.reflect.Field;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Function;
-import java.util.stream.Stream;
+import java.util.Optional;
+import java.util.TreeMap;
 import org.apache.ratis.server.impl.ElectionPause;
-import picocli.CommandLine;
 
 /** Three nodes in this process with small segments, whose files a test can damage. */
 final class StorageCluster implements AutoCloseable {
@@ -41,7 +42,11 @@ final class StorageCluster implements AutoCloseable {
     /** For the nodes that are started from now on. */
     long heapBatches = IndexMaintenance.HEAP_BATCHES;
 
-    record Ran(int exitCode, String output) {}
+    record Hash(long records, long high, long low) {
+        static Hash of(HashResponse answer) {
+            return new Hash(answer.getRecords(), answer.getHigh(), answer.getLow());
+        }
+    }
 
     StorageCluster(Path directory) throws Exception {
         this(directory, new Members(3));
@@ -75,7 +80,7 @@ final class StorageCluster implements AutoCloseable {
     }
 
     /** The long election timeout keeps the leader on a busy machine. Members without one need not wait for it. */
-    void awaitReady() throws InterruptedException {
+    void awaitReady() {
         await("all are ready", () -> {
             running().stream()
                     .map(this::member)
@@ -86,15 +91,30 @@ final class StorageCluster implements AutoCloseable {
         });
     }
 
-    /** Returns the hashes once every member has answered, which it cannot during an election or with a damaged record. */
-    ClusterHash hash() throws InterruptedException {
-        AtomicReference<ClusterHash> last = new AtomicReference<>();
-        await("all members have a hash", () -> {
-            ClusterHash hash = ClusterHash.of(walnut);
-            last.set(hash);
-            return hash.members().stream().allMatch(member -> member.failure() == null);
+    /** Returns the hash that all running members must have. They cannot answer during an election or with a damaged record. */
+    Hash hash() {
+        List<Hash> hashes = awaitPresent("all members have a hash", () -> {
+            try {
+                HashResponse first = hashAt(running().getFirst(), HashRequest.newBuilder());
+                assertThat(first.getNext().getLog())
+                        .as("the log at which the answer stops")
+                        .isEmpty();
+                HashRequest.Builder same = HashRequest.newBuilder().setIndex(first.getIndex());
+                // The first member is asked again at the end, in case records were removed meanwhile.
+                List<Hash> all = running().reversed().stream()
+                        .map(n -> Hash.of(hashAt(n, same)))
+                        .toList();
+                return all.getLast().equals(Hash.of(first)) ? Optional.of(all) : Optional.empty();
+            } catch (WalnutException e) {
+                return Optional.empty();
+            }
         });
-        return Objects.requireNonNull(last.get());
+        assertThat(hashes).containsOnly(hashes.getFirst());
+        return hashes.getFirst();
+    }
+
+    HashResponse hashAt(int n, HashRequest.Builder request) {
+        return walnut.admin().callAt(members.endpoint(n), HashServiceGrpc.getHashMethod(), request.build());
     }
 
     RaftGroupNode member(int n) {
@@ -107,12 +127,44 @@ final class StorageCluster implements AutoCloseable {
         }
     }
 
-    ClusterStorage storage() {
-        return new ClusterStorage(walnut, "", Duration.ofSeconds(60));
+    List<StorageReport> scrub() {
+        return workAtEach(StorageServiceGrpc.getScrubMethod());
+    }
+
+    List<StorageReport> clean() {
+        return workAtEach(StorageServiceGrpc.getCleanMethod());
+    }
+
+    /** Starts work at all running members, and returns their reports when it is done. The freed bytes are those of this work. */
+    private List<StorageReport> workAtEach(MethodDescriptor<StorageRequest, StorageReport> work) {
+        Map<Integer, Long> freedBefore = new TreeMap<>();
+        running().forEach(n -> freedBefore.put(n, ask(n, work).getFreedBytes()));
+        List<StorageReport> reports = new ArrayList<>();
+        freedBefore.forEach((n, before) -> {
+            StorageReport done = awaitPresent(
+                    "the work of n" + n,
+                    () -> Optional.of(ask(n, StorageServiceGrpc.getGetStorageMethod()))
+                            .filter(report -> !report.getBusy()));
+            reports.add(done.toBuilder()
+                    .setFreedBytes(done.getFreedBytes() - before)
+                    .build());
+        });
+        return reports;
+    }
+
+    private StorageReport ask(int n, MethodDescriptor<StorageRequest, StorageReport> method) {
+        return walnut.admin().callAt(members.endpoint(n), method, StorageRequest.getDefaultInstance());
+    }
+
+    static void assertWhole(List<StorageReport> reports) {
+        assertThat(reports).isNotEmpty().allSatisfy(report -> {
+            assertThat(report.getFailure()).isEmpty();
+            assertThat(report.getDamagedPlaces()).isZero();
+        });
     }
 
     /** Waits until all members have applied everything, and know that of each other. */
-    void settle() throws InterruptedException {
+    void settle() {
         await("all have applied everything", () -> {
             List<RaftGroupNode> all = running().stream().map(this::member).toList();
             long last = all.stream()
@@ -136,13 +188,13 @@ final class StorageCluster implements AutoCloseable {
     }
 
     /** Scrubs, and expects that all members are then whole and have this hash. */
-    void assertHeals(String hash) throws Exception {
+    void assertHeals(Hash hash) throws Exception {
         awaitReady();
-        var _ = storage().scrub();
+        scrub();
         await(
                 "no damage",
                 () -> running().stream().allMatch(n -> member(n).storage().damagedPlaces() == 0));
-        assertThat(hash().hash()).isEqualTo(hash);
+        assertThat(hash()).isEqualTo(hash);
     }
 
     Rot.Spot record(int n, String log, int number) throws IOException {
@@ -167,23 +219,6 @@ final class StorageCluster implements AutoCloseable {
     void append(String log, int number, int bytes) {
         walnut.append(
                 log, Record.of(("<" + log + ":" + number + ">" + "x".repeat(bytes)).getBytes(StandardCharsets.UTF_8)));
-    }
-
-    Ran run(Function<Terminal, Object> command, String... arguments) {
-        var out = new ByteArrayOutputStream();
-        Terminal terminal = new Terminal(
-                InputStream.nullInputStream(),
-                out,
-                new PrintStream(out, true, StandardCharsets.UTF_8),
-                false,
-                Terminal.system().connect(),
-                null,
-                false);
-        int code = new CommandLine(command.apply(terminal))
-                .setCaseInsensitiveEnumValuesAllowed(true)
-                .execute(Stream.concat(Stream.of("--endpoints", members.endpoints()), Stream.of(arguments))
-                        .toArray(String[]::new));
-        return new Ran(code, out.toString(StandardCharsets.UTF_8));
     }
 
     @Override
