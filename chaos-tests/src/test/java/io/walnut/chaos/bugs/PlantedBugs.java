@@ -275,16 +275,13 @@ final class PlantedBugs {
                         "empty-disk-votes",
                         FaultClass.DISK_LOST,
                         suite("raft-node", "io.walnut.node.raft.ForgetfulDiskTest")),
-                bug(
-                        "majority-not-checked",
-                        FaultClass.MEMBERSHIP,
-                        suite("client/cli", "io.walnut.node.MembershipTest")),
+                bug("majority-not-checked", FaultClass.MEMBERSHIP, suite("raft-node", "io.walnut.node.MembershipTest")),
                 bug(
                         "repair-takes-any-copy",
                         BIT_ROT_LOG,
                         suite("raft-node", "io.walnut.node.raft.repair.RepairResponseTest")),
                 bug("damaged-member-votes", BIT_ROT_LOG, suite("raft-node", "io.walnut.node.raft.DamagedTailTest")),
-                bug("cleaner-drops-live-entries", suite("client/cli", "io.walnut.node.CleanerTest")),
+                bug("cleaner-drops-live-entries", suite("raft-node", "io.walnut.node.CleanerTest")),
                 bug("hung-leader-stays", FaultClass.HUNG_DISK, suite("raft-node", "io.walnut.node.raft.SlowDiskTest")),
                 bug(
                         "stop-without-handover",
