@@ -43,6 +43,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -60,8 +61,9 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Keeps more records than the disks hold, with a real S3 server, and prints the figures of docs/operate/tiered-storage.md. Only n1
- * reaches the store through the proxy, so that the proxy's own cost is not part of the other figures.
+ * Keeps more records than the disks hold, with a real S3 server, and prints the figures of docs/operate/tiered-storage.md. Times depend
+ * on the machine, so the test asserts what they follow from: bytes and requests. Only n1 and n4 reach the store through the proxy, so
+ * that the proxy's own cost is not part of the other figures.
  */
 @Tag("slow")
 @Timeout(3600)
@@ -140,6 +142,7 @@ class SmallDisksArchiveTest {
         HashCode written = fillLargeLog();
 
         readOneSmallLog();
+        readTheLargeLogFromAfar(written);
         assertThat(hashThroughKafka()).isEqualTo(written);
         NodeLayout added = addMember();
         assertThat(hashThroughGrpc(added)).isEqualTo(written);
@@ -224,6 +227,30 @@ class SmallDisksArchiveTest {
         assertThat(fetched).isStrictlyBetween(bytes, 2 * bytes);
     }
 
+    /** A cold read keeps up with a download if it fetches each byte once, in large requests that overlap. */
+    private void readTheLargeLogFromAfar(HashCode written) {
+        AtomicInteger waiting = new AtomicInteger();
+        AtomicInteger mostWaiting = new AtomicInteger();
+        proxy.intercept(request -> {
+            mostWaiting.accumulateAndGet(waiting.incrementAndGet(), Math::max);
+            Thread.sleep(DELAY);
+            waiting.decrementAndGet();
+            return request.forward();
+        });
+        long bytesBefore = proxy.readBytes();
+        long requestsBefore = proxy.requests(StoreStep.READ);
+
+        assertThat(hashThroughGrpc(cluster.node("n1"))).isEqualTo(written);
+
+        proxy.heal();
+        long fetchedMib = (proxy.readBytes() - bytesBefore) / MIB;
+        long requests = proxy.requests(StoreStep.READ) - requestsBefore;
+        print("a cold read fetched %d MiB in %d requests, up to %d at once", fetchedMib, requests, mostWaiting.get());
+        assertThat(fetchedMib).isLessThan(RECORDS_MIB * 11L / 10);
+        assertThat(requests).isLessThan(2 * fetchedMib);
+        assertThat(mostWaiting).hasValueGreaterThan(2);
+    }
+
     private HashCode hashThroughKafka() throws Exception {
         Hasher hash = Hashing.sha256().newHasher();
         var partition = new TopicPartition(BULK, 0);
@@ -252,6 +279,7 @@ class SmallDisksArchiveTest {
     private NodeLayout addMember() throws Exception {
         NodeLayout node = cluster.node("n4");
         ClusterMembers members = new ClusterMembers(walnut);
+        long bytesBefore = proxy.readBytes();
         long startedNanos = System.nanoTime();
         start(node);
         await("the start of n4", LIMIT, () -> status(node).isPresent());
@@ -269,6 +297,9 @@ class SmallDisksArchiveTest {
                 "a new member votes %.1f s after it was added, and %.1f s after the start of its process",
                 secondsSince(addedNanos), secondsSince(startedNanos));
         awaitAllRecords(node);
+        assertThat(proxy.readBytes() - bytesBefore)
+                .as("bytes fetched until the new member votes")
+                .isLessThan(MIB);
         return node;
     }
 
@@ -305,7 +336,7 @@ class SmallDisksArchiveTest {
 
     private void start(NodeLayout node) throws IOException {
         Map<String, String> settings = new HashMap<>(server.tierSettings());
-        if (node.id().equals("n1")) {
+        if (List.of("n1", "n4").contains(node.id())) {
             settings.put("tier.s3.endpoint", proxy.endpoint(node.id()));
         }
         Map<String, String> variables = NodeSettings.asVariables(settings);

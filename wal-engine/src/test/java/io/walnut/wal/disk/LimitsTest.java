@@ -2,6 +2,7 @@ package io.walnut.wal.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.testing.Prerequisites;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Cursor;
 import io.walnut.wal.Wal;
@@ -38,8 +39,7 @@ class LimitsTest {
             try {
                 LoopFileSystem.run("mount", "-t", "tmpfs", "-o", "size=600k", "tmpfs", mountPoint.toString());
             } catch (IOException e) {
-                System.out.println("no small disk: " + e.getMessage());
-                org.junit.jupiter.api.Assumptions.abort(e.getMessage());
+                Prerequisites.missing("no small disk: " + e.getMessage());
             }
             try {
                 Path ballast = Files.write(mountPoint.resolve("ballast"), new byte[(600 - freeKb) * KB]);

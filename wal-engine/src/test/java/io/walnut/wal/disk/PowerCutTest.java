@@ -1,8 +1,8 @@
 package io.walnut.wal.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.abort;
 
+import io.walnut.testing.Prerequisites;
 import io.walnut.wal.Cursor;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
@@ -92,8 +92,7 @@ class PowerCutTest {
         try {
             Wal.open(directory, way.options()).close();
         } catch (WalIoException e) {
-            System.out.println("no power cut with " + way + ": " + e.getMessage());
-            abort(e.getMessage());
+            Prerequisites.missing("no power cut with " + way + ": " + e.getMessage());
         }
     }
 

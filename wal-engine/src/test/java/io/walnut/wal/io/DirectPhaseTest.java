@@ -2,8 +2,8 @@ package io.walnut.wal.io;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.walnut.testing.Prerequisites;
 import io.walnut.wal.internal.format.Blocks;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -86,7 +86,8 @@ class DirectPhaseTest {
 
     @Test
     void onlyTheWritesBeforeTheFirstReadBypassThePageCache(@TempDir Path directory) throws IOException {
-        assumeTrue(!Files.getFileStore(directory).type().equals("tmpfs"), "tmpfs has nothing but the page cache");
+        Prerequisites.require(
+                !Files.getFileStore(directory).type().equals("tmpfs"), "tmpfs has nothing but the page cache");
         try (StorageFile file = reserved(directory);
                 Arena arena = Arena.ofConfined()) {
             ByteBuffer bytes = arena.allocate(LARGE, Blocks.BYTES).asByteBuffer();
@@ -132,7 +133,7 @@ class DirectPhaseTest {
         Storage storage = FileChannelStorage.at(directory);
         storage.bypassPageCacheWhile(() -> true);
         StorageFile file = storage.create("segment");
-        assumeTrue(file.reserve(LENGTH), "this file system cannot reserve space");
+        Prerequisites.require(file.reserve(LENGTH), "this file system cannot reserve space");
         return file;
     }
 }

@@ -2,8 +2,8 @@ package io.walnut.wal.internal.uring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.walnut.testing.Prerequisites;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
@@ -49,7 +49,7 @@ class BackendSelectorTest {
         "OPEN, 22, open with O_DIRECT: EINVAL"
     })
     void refusedAtAnyStepItFallsBackAndLeavesNothing(Call call, int errno, String reason) throws Exception {
-        assumeTrue(has());
+        Prerequisites.require(has(), "io_uring is not available");
         long descriptors = descriptors();
         RefusingCalls calls = new RefusingCalls().refuse(call, errno);
         try (Storage storage = BackendSelector.open(directory, true, Backend.AUTO, () -> calls)) {
@@ -69,7 +69,7 @@ class BackendSelectorTest {
     @ParameterizedTest
     @CsvSource({"SETUP, 12", "ENTER, 1", "OPEN, 24"})
     void refusedLaterTheWritesAreDoneWithoutIt(Call call, int errno) throws Exception {
-        assumeTrue(has());
+        Prerequisites.require(has(), "io_uring is not available");
         RefusingCalls calls = new RefusingCalls();
         try (Storage storage = BackendSelector.open(directory, true, Backend.IO_URING, () -> calls)) {
             calls.refuse(call, errno);
@@ -142,7 +142,7 @@ class BackendSelectorTest {
 
     @Test
     void ringsLeaveNoDescriptorAndNoMapping() throws Exception {
-        assumeTrue(has());
+        Prerequisites.require(has(), "io_uring is not available");
         try (Storage storage = BackendSelector.open(directory, true, Backend.IO_URING)) {
             storage.durableWrites(4).close();
             long descriptors = descriptors();

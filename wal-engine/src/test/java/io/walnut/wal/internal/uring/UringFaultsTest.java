@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.walnut.testing.Prerequisites;
 import io.walnut.wal.Acknowledge;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
@@ -55,7 +56,7 @@ class UringFaultsTest {
     @BeforeEach
     void hasRings() throws IOException {
         try (Storage storage = BackendSelector.open(directory, true, Backend.AUTO)) {
-            assumeTrue(
+            Prerequisites.require(
                     storage.backend().backend() == Backend.IO_URING,
                     storage.backend().reason());
         }

@@ -1,7 +1,6 @@
 package io.walnut.wal.internal.uring;
 
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-
+import io.walnut.testing.Prerequisites;
 import io.walnut.wal.io.Backend;
 import io.walnut.wal.io.FileChannelStorageTest;
 import io.walnut.wal.io.Storage;
@@ -22,7 +21,7 @@ class UringStorageTest extends FileChannelStorageTest {
             opened = BackendSelector.open(directory, true, Backend.AUTO);
             storage = opened;
         }
-        assumeTrue(
+        Prerequisites.require(
                 opened.backend().backend() == Backend.IO_URING, opened.backend().reason());
         return opened;
     }
