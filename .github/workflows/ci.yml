@@ -30,8 +30,8 @@ jobs:
           go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
           echo "$(go env GOPATH)/bin" >>"$GITHUB_PATH"
       # As root, because it installs packages, and tests create network namespaces and loop devices.
-      - name: Run all suites
-        run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" .ci/run
+      - name: Run the gate
+        run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" OSV_REQUIRED=true .ci/run
       - uses: actions/upload-artifact@v5
         if: failure()
         with:

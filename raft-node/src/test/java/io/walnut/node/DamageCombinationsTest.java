@@ -143,7 +143,7 @@ class DamageCombinationsTest {
         check(one);
     }
 
-    /** {@code -Dwalnut.cases=REGEX} selects some. */
+    /** {@code -Dwalnut.cases=REGEX} selects some, and {@code -Dwalnut.part=2/8} the second of every eight. */
     static Stream<Case> cases() {
         Set<Case> cases = new LinkedHashSet<>();
         List<Copy> early = copies(Stage.MISSING, Stage.STORED, Stage.COMMITTED);
@@ -174,7 +174,11 @@ class DamageCombinationsTest {
         // A member with an empty disk never counts towards a majority.
         cases.removeIf(one -> one.of(3).stage == Stage.EMPTY && (one.down == 1 || one.down == 2));
         String wanted = System.getProperty("walnut.cases", ".*");
-        return cases.stream().filter(one -> one.toString().matches(wanted));
+        String[] part = System.getProperty("walnut.part", "1/1").split("/", 2);
+        List<Case> all = List.copyOf(cases);
+        return IntStream.iterate(Integer.parseInt(part[0]) - 1, i -> i < all.size(), i -> i + Integer.parseInt(part[1]))
+                .mapToObj(all::get)
+                .filter(one -> one.toString().matches(wanted));
     }
 
     private static List<Copy> copies(Stage... stages) {

@@ -38,7 +38,8 @@ class LongRunTest {
         List<Workload> workloads = Workloads.all();
         SecureRandom seeds = new SecureRandom();
         List<String> bad = new ArrayList<>();
-        for (int run = 0; System.nanoTime() - end < 0; run++) {
+        int first = seeds.nextInt(workloads.size() * BACKENDS.size()); // a short series does not reach every workload
+        for (int run = first; System.nanoTime() - end < 0; run++) {
             List<String> command = List.of(
                     "chaos",
                     "run",
