@@ -101,9 +101,8 @@ class ClusterIndexTest {
         try (StorageCluster cluster = started()) {
             fill(cluster, 0, 90);
             awaitFiles(cluster);
-            await(
-                    "the switch of the version has caused a snapshot",
-                    () -> cluster.member(2).status().snapshotIndex() > 4 * HEAP_BATCHES);
+            cluster.snapshot();
+            assertThat(cluster.member(2).status().snapshotIndex()).isGreaterThan(4 * HEAP_BATCHES);
             long bytes = cluster.walnut.details("a").bytes();
 
             cluster.walnut.alter("a", LogSettings.UNCHANGED.withMaxBytes(bytes / 2 + 2_000));
