@@ -16,13 +16,12 @@ import io.grpc.Status;
 import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
-import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.net.FreePorts;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.service.Batches;
-import io.walnut.node.service.FakeLogs;
+import io.walnut.node.service.InMemoryGroup;
 import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.CreateLogRequest;
@@ -57,7 +56,7 @@ class ClientPortTest {
             .setBatch(Batches.of("x".repeat(90_000)))
             .build();
 
-    private final FakeLogs logs = new FakeLogs(new AppendBatcher.Bounds(2, 1 << 20, 100_000));
+    private final InMemoryGroup group = new InMemoryGroup();
     private final NodeMetrics metrics = new NodeMetrics();
     private final GrpcServer server;
     private final ManagedChannel greedy;
@@ -87,7 +86,7 @@ class ClientPortTest {
                         "" + CALLS));
         server = GrpcServer.start(
                 config,
-                logs.service(config, metrics),
+                group.service(config, metrics),
                 metrics,
                 AccessControl.start(config, metrics, InstantSource.system()),
                 8 << 20);
@@ -111,7 +110,7 @@ class ClientPortTest {
             greedy.shutdownNow();
             modest.shutdownNow();
             server.close();
-            logs.close();
+            group.close();
         }
     }
 
@@ -312,7 +311,7 @@ class ClientPortTest {
     /** Requests for a log that this node does not know are deferred, like those that wait for a quota. */
     @Test
     void deferredRequestsCountAgainstTheirConnection() {
-        var barrier = logs.holdBarriers();
+        var barrier = group.member.holdBarriers();
         AppendRequest large = AppendRequest.newBuilder()
                 .setLog("unknown")
                 .setBatch(Batches.of("x".repeat(3 << 20)))
@@ -323,19 +322,19 @@ class ClientPortTest {
             var _ = call(greedy, LogServiceGrpc.getAppendStreamMethod(), large, 1);
         }
         awaitExpulsion();
-        barrier.complete(0);
+        barrier.complete(0L);
     }
 
     @Test
     void anIdleConnectionIsWeighedAgain() {
-        var barrier = logs.holdBarriers();
+        var barrier = group.member.holdBarriers();
         var _ = call(
                 greedy,
                 LogServiceGrpc.getAppendStreamMethod(),
                 BATCH.toBuilder().setLog("unknown").build(),
                 1);
         await("the request counts", () -> heldBytes() > 90_000);
-        barrier.complete(0);
+        barrier.complete(0L);
         await("it counts no longer", () -> heldBytes() < 20_000);
     }
 

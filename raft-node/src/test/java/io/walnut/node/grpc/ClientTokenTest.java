@@ -9,11 +9,10 @@ import io.grpc.Metadata;
 import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.stub.MetadataUtils;
-import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.SecureCluster;
-import io.walnut.node.service.FakeLogs;
+import io.walnut.node.service.InMemoryGroup;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Map;
@@ -32,14 +31,14 @@ class ClientTokenTest {
                         1,
                         permissions + "tokens: [{who: client:probe, sha256: "
                                 + Hashing.sha256().hashString("secret", UTF_8) + "}]");
-                FakeLogs logs = new FakeLogs(new AppendBatcher.Bounds(2, 1 << 20, 1 << 20));
+                InMemoryGroup group = new InMemoryGroup();
                 AccessControl access = AccessControl.start(
                         files.config(1, Map.of("audit.file", "none")),
                         metrics,
                         () -> Instant.now().plusSeconds(aheadSeconds.get()));
                 var _ = GrpcServer.start(
                         files.config(1, Map.of()),
-                        logs.service(files.config(1, Map.of()), metrics),
+                        group.service(files.config(1, Map.of()), metrics),
                         metrics,
                         access,
                         1 << 20)) {

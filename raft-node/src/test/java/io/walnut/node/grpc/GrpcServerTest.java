@@ -13,13 +13,12 @@ import io.grpc.health.v1.HealthGrpc;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
-import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.net.FreePorts;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.service.Batches;
-import io.walnut.node.service.FakeLogs;
+import io.walnut.node.service.InMemoryGroup;
 import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendStreamResponse;
@@ -43,6 +42,7 @@ import io.walnut.protocol.v1.StatusRequest;
 import io.walnut.protocol.v1.StoredBatch;
 import io.walnut.protocol.v1.TailRequest;
 import io.walnut.protocol.v1.TrimLogRequest;
+import io.walnut.wal.logs.command.Command;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -60,7 +60,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class GrpcServerTest {
-    private final FakeLogs logs = new FakeLogs(new AppendBatcher.Bounds(2, 1 << 20, 100_000));
+    private final InMemoryGroup group = new InMemoryGroup();
     private NodeMetrics metrics;
     private GrpcServer server;
     private ManagedChannel channel;
@@ -86,7 +86,7 @@ class GrpcServerTest {
                         "raft.election-timeout", "100ms",
                         "limits.record-size", "16KiB"));
         metrics = new NodeMetrics();
-        server = GrpcServer.start(config, logs.service(config, metrics), metrics, AccessControl.plaintext("n1"), null);
+        server = GrpcServer.start(config, group.service(config, metrics), metrics, AccessControl.plaintext("n1"), null);
         channel = NettyChannelBuilder.forAddress("127.0.0.1", server.port())
                 .usePlaintext()
                 .build();
@@ -102,10 +102,10 @@ class GrpcServerTest {
 
     @AfterEach
     void close() throws Exception {
-        logs.release();
+        group.member.release();
         channel.shutdownNow().awaitTermination(10, TimeUnit.SECONDS);
         server.close();
-        logs.close();
+        group.close();
     }
 
     private static AppendRequest append(String... values) {
@@ -217,7 +217,7 @@ class GrpcServerTest {
     @Test
     void aNodeThatIsCutOffDeniesNothing() {
         assertThat(stub.append(append("v")).getNextOffset()).isEqualTo(1);
-        logs.setReachable(false);
+        group.member.failBarriers("no majority");
 
         assertFails(
                 ErrorCode.ERROR_CODE_UNAVAILABLE,
@@ -242,11 +242,11 @@ class GrpcServerTest {
 
     @Test
     void aLogThatWasCreatedAMomentAgoElsewhereIsFound() {
-        logs.createElsewhere("new");
+        group.member.miss(new Command.Create(1, "new"));
 
         assertThat(stub.append(append("v").toBuilder().setLog("new").build()).getFirstOffset())
                 .isZero();
-        logs.createElsewhere("newer");
+        group.member.miss(new Command.Create(1, "newer"));
         assertThat(stub.describeLog(
                                 DescribeLogRequest.newBuilder().setName("newer").build())
                         .getLog()
@@ -273,7 +273,7 @@ class GrpcServerTest {
 
     @Test
     void aFollowerRedirectsToTheLeader() {
-        logs.setLeader(false);
+        group.member.follow("n2");
 
         assertFails(ErrorCode.ERROR_CODE_NOT_LEADER, "not the leader; n2 is", () -> stub.append(append("v")));
     }
@@ -283,14 +283,14 @@ class GrpcServerTest {
         channel.shutdownNow();
         server.close();
         connect("1s");
-        logs.hold();
+        group.member.hold();
 
         assertFails(ErrorCode.ERROR_CODE_OUTCOME_UNKNOWN, "may have been applied", () -> stub.append(append("v")));
     }
 
     @Test
     void linearizableReadWithoutAMajorityFailsAndACommittedOneDoesNot() {
-        logs.setReachable(false);
+        group.member.failBarriers("no majority");
         DescribeLogRequest committed =
                 DescribeLogRequest.newBuilder().setName("a/log").build();
         DescribeLogRequest linearizable = committed.toBuilder()
@@ -345,21 +345,22 @@ class GrpcServerTest {
         Iterator<ReadResponse> busy =
                 stub.tail(TailRequest.newBuilder().setLog("a/log").build());
         assertThat(busy.next().getAtEnd()).isTrue();
-        int before = logs.lookups("idle");
+        int before = group.lookups("idle");
+        assertThat(before).isPositive();
         for (int i = 0; i < 50; i++) {
             var _ = stub.append(append("new" + i));
             assertThat(busy.next().getBatchesCount()).isEqualTo(1);
         }
         // Each tail may be unparked once by gRPC, which reports that its call is ready.
-        assertThat(logs.lookups("idle") - before).isLessThanOrEqualTo(20);
+        assertThat(group.lookups("idle") - before).isLessThanOrEqualTo(20);
     }
 
     @Test
-    void aLoadedSnapshotReachesAWaitingTail() {
+    void aLoadedSnapshotReachesAWaitingTail() throws Exception {
         Iterator<ReadResponse> tail =
                 stub.tail(TailRequest.newBuilder().setLog("a/log").build());
         assertThat(tail.next().getAtEnd()).isTrue();
-        logs.loadSnapshotWithout("a/log");
+        group.member.loadSnapshotAfter(new Command.Delete("a/log", Command.ANY_LOG));
         assertFails(ErrorCode.ERROR_CODE_LOG_NOT_FOUND, "deleted", tail::next);
     }
 
@@ -414,7 +415,7 @@ class GrpcServerTest {
     }
 
     @Test
-    void aLinearizableTailLeavesANodeThatHasLostItsLeader() {
+    void aLinearizableTailLeavesANodeThatHasLostItsLeader() throws Exception {
         TailRequest committed = TailRequest.newBuilder().setLog("a/log").build();
         TailRequest linearizable = committed.toBuilder()
                 .setConsistency(ReadConsistency.READ_CONSISTENCY_LINEARIZABLE)
@@ -424,14 +425,24 @@ class GrpcServerTest {
         assertThat(pinned.next().getAtEnd()).isTrue();
         assertThat(tail.next().getAtEnd()).isTrue();
 
-        logs.setReachable(false);
-
-        assertFails(ErrorCode.ERROR_CODE_UNAVAILABLE, "has lost its leader", tail::next);
+        group.member.failBarriers("no majority");
         assertFails(
                 ErrorCode.ERROR_CODE_UNAVAILABLE,
                 "no majority",
                 () -> stub.tail(linearizable).next());
-        assertThat(stub.append(append("v")).getFirstOffset()).isZero();
+        group.member.hold();
+        var inFlight = LogServiceGrpc.newFutureStub(channel).append(append("v"));
+        await(group.member::holdsEntries);
+
+        group.member.becomeStale("has lost its leader");
+
+        assertFails(ErrorCode.ERROR_CODE_UNAVAILABLE, "has lost its leader", tail::next);
+        assertFails(
+                ErrorCode.ERROR_CODE_UNAVAILABLE,
+                "has lost its leader",
+                () -> stub.tail(linearizable).next());
+        group.member.release();
+        assertThat(inFlight.get(20, TimeUnit.SECONDS).getFirstOffset()).isZero();
         assertThat(pinned.next().getBatchesCount()).isEqualTo(1);
     }
 
@@ -475,7 +486,7 @@ class GrpcServerTest {
     @Test
     void aNodeThatIsBehindDoesNotDenyALogThatIsNamedByItsId() {
         long old = stub.read(read(0)).next().getLogId();
-        logs.createElsewhere("a/log");
+        group.member.miss(new Command.Delete("a/log", old), new Command.Create(1, "a/log"));
 
         assertThat(stub.read(read(0).toBuilder().setLogId(old + 1).build())
                         .next()
@@ -494,6 +505,7 @@ class GrpcServerTest {
                         .getAtEnd())
                 .isTrue();
         await(() -> metrics.tails.sum() == 1);
+        assertThat(group.listeners()).isPositive();
         other.shutdownNow().awaitTermination(10, TimeUnit.SECONDS);
         await(() -> metrics.tails.sum() == 0);
 
@@ -502,7 +514,7 @@ class GrpcServerTest {
         assertThat(tail.next().getAtEnd()).isTrue();
         server.stop(Duration.ofSeconds(5));
         assertFails(ErrorCode.ERROR_CODE_UNAVAILABLE, "stopping", tail::next);
-        await(() -> logs.listeners() == 0);
+        await(() -> group.listeners() == 0);
     }
 
     /** The client's end of an append stream. */
@@ -564,14 +576,14 @@ class GrpcServerTest {
 
     @Test
     void aBatchWithAnImpossibleStampSpoilsNoneOfThoseBesideIt() throws Exception {
-        logs.hold();
+        group.member.hold();
         Stream stream = new Stream();
         ClientCallStreamObserver<AppendRequest> requests = stream.open();
         for (int i = 0; i < 10; i++) {
             requests.onNext(i % 2 == 0 ? append("v" + i) : stamped(7, i == 1 ? -1 : Long.MAX_VALUE - 1));
         }
         requests.onCompleted();
-        logs.release();
+        group.member.release();
 
         for (int i = 0; i < 10; i++) {
             AppendStreamResponse answer = stream.next();
@@ -594,7 +606,7 @@ class GrpcServerTest {
 
     @Test
     void streamStandsStillWhileTheBudgetIsSpentAndLosesNothing() throws Exception {
-        logs.hold();
+        group.member.hold();
         Stream stream = new Stream();
         ClientCallStreamObserver<AppendRequest> requests = stream.open();
         String value = "x".repeat(10_000);
@@ -605,7 +617,7 @@ class GrpcServerTest {
         }
         await(() -> !requests.isReady());
 
-        logs.release();
+        group.member.release();
         for (int i = 0; i < sent; i++) {
             assertThat(stream.next().getOk().getFirstOffset()).isEqualTo(i);
         }

@@ -3,7 +3,6 @@ package io.walnut.node.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
@@ -51,7 +50,7 @@ class NodeServiceTest {
             """;
     private static final String LOG = "own/log";
 
-    private final FakeLogs logs = new FakeLogs(new AppendBatcher.Bounds(2, 1 << 20, 64 << 20));
+    private final InMemoryGroup group = new InMemoryGroup();
     private final NodeMetrics metrics = new NodeMetrics();
     private final List<NodeService> services = new ArrayList<>();
     private final SecureCluster files;
@@ -107,15 +106,15 @@ class NodeServiceTest {
     }
 
     @AfterEach
-    void close() {
+    void close() throws Exception {
         services.forEach(NodeService::close);
-        logs.close();
+        group.close();
         access.close();
         files.close();
     }
 
     private NodeService serviceWith(Map<String, String> settings) throws ConfigException {
-        services.add(logs.service(files.config(1, settings), metrics));
+        services.add(group.service(files.config(1, settings), metrics));
         return services.getLast();
     }
 
@@ -203,14 +202,14 @@ class NodeServiceTest {
                 Code.INVALID_ARGUMENT,
                 "compression 9 is unknown",
                 () -> service.logs().alter(owner, LOG, Command.ANY_LOG, Map.of(Setting.COMPRESSION, 9L)));
-        assertThat(logs.find(LOG).orElseThrow().endOffset()).isZero();
+        assertThat(group.replica.find(LOG).orElseThrow().endOffset()).isZero();
         assertThat(metrics.appendErrors.getCount()).isEqualTo(2);
     }
 
     @Test
     void everyOperationOnALogNeedsItsPermission() throws Exception {
         CallContext other = callBy("other", OptionalLong.empty());
-        LogInfo log = logs.find(LOG).orElseThrow();
+        LogInfo log = group.replica.find(LOG).orElseThrow();
         NewBatch batch = batch(LOG, Batches.of("a"));
         CursorUpdate update = new CursorUpdate(LOG, "cursor", 0, OptionalLong.empty(), Command.NO_EPOCH);
         ReadSpec spec = from(0, Consistency.LOCAL);
@@ -245,13 +244,13 @@ class NodeServiceTest {
 
         calls.forEach(call -> assertFails(Code.PERMISSION_DENIED, "refused TestCall: client:other", call));
 
-        assertThat(logs.find(LOG)).contains(log);
+        assertThat(group.replica.find(LOG)).contains(log);
         assertThat(sink.pages).isEmpty();
     }
 
     @Test
     void listsShowOnlyWhatTheCallerMaySee() throws Exception {
-        CreatedLog hidden = logs.create("other/log", Map.of(), false).join();
+        CreatedLog hidden = group.leader.create("other/log", Map.of(), false).join();
         CallContext other = callBy("other", OptionalLong.empty());
         CallContext unlisted = callBy("unlisted", OptionalLong.empty());
 
@@ -342,12 +341,12 @@ class NodeServiceTest {
 
     @Test
     void theConsistencyDecidesWhenTheLeaderIsAsked() throws Exception {
-        logs.createElsewhere("own/new");
+        group.member.miss(new Command.Create(1, "own/new"));
         assertFails(Code.LOG_NOT_FOUND, "own/new", () -> service.logs().find(owner, "own/new", Consistency.LOCAL));
         assertThat(service.logs().find(owner, "own/new", Consistency.COMMITTED).name())
                 .isEqualTo("own/new");
 
-        logs.setReachable(false);
+        group.member.failBarriers("no majority");
         assertThat(service.logs().find(owner, LOG, Consistency.COMMITTED).name())
                 .isEqualTo(LOG);
         assertFails(Code.UNAVAILABLE, "no majority", () -> service.logs().find(owner, LOG, Consistency.LINEARIZABLE));
@@ -363,8 +362,8 @@ class NodeServiceTest {
     void theDeadlineOfTheCallEndsItsWaits() throws Exception {
         NodeService patient = serviceWith(Map.of("append.timeout", "10m"));
         CallContext expired = callBy("owner", OptionalLong.of(System.nanoTime()));
-        var _ = logs.holdBarriers();
-        logs.hold();
+        var _ = group.member.holdBarriers();
+        group.member.hold();
 
         assertFails(Code.UNAVAILABLE, "in time", () -> patient.logs().find(expired, LOG, Consistency.LINEARIZABLE));
         assertThatThrownBy(() -> patient.appends()
@@ -377,8 +376,8 @@ class NodeServiceTest {
 
     @Test
     void aSequenceDoesNotBlockAndKeepsItsOrderBehindADeferredBatch() throws Exception {
-        var barrier = logs.holdBarriers();
-        logs.createElsewhere("own/new");
+        var barrier = group.member.holdBarriers();
+        group.member.miss(new Command.Create(1, "own/new"));
         Semaphore admitted = new Semaphore(0);
         AppendSequence sequence = service.appends().openSequence(owner, admitted::release, () -> false);
 
@@ -386,7 +385,7 @@ class NodeServiceTest {
         LoopbackCluster.await("the first batch waits for the barrier", () -> barrier.getNumberOfDependents() == 1);
         var second = sequence.append(batch("own/new", Batches.of("second")));
         assertThat(sequence.lastWasDeferred()).isTrue();
-        barrier.complete(0);
+        barrier.complete(0L);
 
         assertThat(first.join().firstOffset()).isZero();
         assertThat(second.join().firstOffset()).isEqualTo(1);
@@ -395,7 +394,7 @@ class NodeServiceTest {
 
     @Test
     void aFollowerNamesTheLeader() {
-        logs.setLeader(false);
+        group.member.follow("n2");
 
         assertThatThrownBy(() -> service.logs().seal(owner, LOG, Command.ANY_LOG))
                 .isInstanceOfSatisfying(

@@ -2,7 +2,6 @@ package io.walnut.node.service;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.security.Caller;
@@ -11,17 +10,13 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.OptionalLong;
 import org.junit.jupiter.api.Test;
 
 class QuotasTest {
     @Test
     void eachBatchOfOneCallCountsAsARequest() throws Exception {
-        LogInfo log;
-        try (FakeLogs logs = new FakeLogs(new AppendBatcher.Bounds(2, 1 << 20, 100_000))) {
-            log = logs.create("log", Map.of(), false).join().log();
-        }
+        LogInfo log = new LogInfo(1, "log", 0, 0, false, 1, 0);
         Quotas quotas = new Quotas(new NodeConfig.ClientQuota(0, 10), 0, new NodeMetrics(), Environment.system());
         CallContext call = new CallContext(
                 "test",

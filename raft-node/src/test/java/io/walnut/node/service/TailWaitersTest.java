@@ -2,7 +2,6 @@ package io.walnut.node.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.node.append.AppendBatcher;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
@@ -17,13 +16,18 @@ class TailWaitersTest {
     private static final long LOG = 7;
     private static final int CHANGES = 2_000;
 
-    private final FakeLogs logs = new FakeLogs(new AppendBatcher.Bounds(2, 1 << 20, 1 << 20));
-    private final TailWaiters waiters = new TailWaiters(logs);
+    private final InMemoryGroup group;
+    private final TailWaiters waiters;
+
+    TailWaitersTest() throws Exception {
+        group = new InMemoryGroup();
+        waiters = new TailWaiters(group.replica);
+    }
 
     @AfterEach
     void close() throws Exception {
         waiters.close();
-        logs.close();
+        group.close();
     }
 
     @Test
