@@ -15,6 +15,7 @@ import io.walnut.node.objects.ObjectStores;
 import io.walnut.node.raft.LeaderRequests;
 import io.walnut.node.raft.MemberReports;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.RatisMember;
 import io.walnut.node.raft.health.RaftStatus;
@@ -29,7 +30,6 @@ import io.walnut.node.service.cluster.ClusterOperations;
 import io.walnut.node.service.cluster.ForwardedCalls;
 import io.walnut.node.support.BuildVersion;
 import io.walnut.node.task.CriticalSection;
-import io.walnut.node.task.Environment;
 import io.walnut.text.SystemErrors;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -66,15 +66,17 @@ public final class Node implements AutoCloseable {
     private static final Duration CALLS = Duration.ofSeconds(1);
 
     private final NodeConfig config;
+    private final RaftMember member;
     private final RaftGroupNode group;
     private final LogGroup logs;
     private final GrpcServer grpc;
     private final AtomicBoolean stopping = new AtomicBoolean();
     private final OpenParts opened;
 
-    private Node(NodeConfig config, RaftGroupNode group, LogGroup logs, GrpcServer grpc, OpenParts opened) {
+    private Node(NodeConfig config, RatisMember member, LogGroup logs, GrpcServer grpc, OpenParts opened) {
         this.config = config;
-        this.group = group;
+        this.member = member;
+        this.group = member.group();
         this.logs = logs;
         this.grpc = grpc;
         this.opened = opened;
@@ -150,10 +152,10 @@ public final class Node implements AutoCloseable {
             RaftGroupNode group = opened.add(RaftGroupNode.start(raft, onFailure));
             var resources = new LogGroup.Resources(
                     Runtime.getRuntime().maxMemory(), raft.groupDirectory(), directory.keys(), store);
-            LogGroup logs =
-                    opened.add(new LogGroup(new RatisMember(group, Environment.system()), resources, config, metrics));
+            RatisMember ratis = new RatisMember(group, raft.environment());
+            LogGroup logs = opened.add(new LogGroup(ratis, resources, config, metrics));
             ClusterOperations cluster =
-                    new ClusterOperations(group, reports, config, BuildVersion.version(), InstantSource.system());
+                    new ClusterOperations(group, reports, config, BuildVersion.version(), raft.environment());
             NodeService service = opened.add(new NodeService(
                     logs.replica(), logs.leader(), logs::compact, cluster::unfilteredStatus, config, metrics));
             // A client of its own, so that backups share no connections or retry budget with readers.
@@ -175,7 +177,7 @@ public final class Node implements AutoCloseable {
                                             logs.leader().finalizer(),
                                             logs.tier().admin(),
                                             packsForBackups)));
-            Node node = new Node(config, group, logs, grpc, opened);
+            Node node = new Node(config, ratis, logs, grpc, opened);
             if (embedded) {
                 return node;
             }
@@ -304,6 +306,11 @@ public final class Node implements AutoCloseable {
                         config.snapshot().every(),
                         config.snapshot().heapBatches(),
                         config.snapshot().sendRate()));
+    }
+
+    /** Returns the member of the Raft group, for programs that watch a node in their own process. */
+    public RaftMember member() {
+        return member;
     }
 
     /** Returns the current health of this node. Never waits for the disk. */

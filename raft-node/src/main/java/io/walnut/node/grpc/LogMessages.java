@@ -43,7 +43,7 @@ final class LogMessages {
         return settings;
     }
 
-    static LogDetails details(LogDescription log) {
+    static LogDetails details(LogDescription log, long nowMs) {
         var settings = log.details().settings();
         LogPolicy policy = log.policy();
         LogDetails.Builder answer = LogDetails.newBuilder()
@@ -75,7 +75,6 @@ final class LogMessages {
         if (log.stableOffset() < log.details().info().endOffset()) {
             answer.setStableOffset(log.stableOffset());
         }
-        long nowMs = System.currentTimeMillis();
         for (LogDescription.CursorLag each : log.cursors()) {
             CursorState state = each.state();
             Cursor.Builder cursor = answer.addCursorsBuilder()

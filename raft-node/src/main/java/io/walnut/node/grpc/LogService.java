@@ -209,7 +209,7 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
                         .build();
             }
             LogDescription log = logs.describe(CallContexts.current(), request.getName(), consistency);
-            var details = LogMessages.details(log).toBuilder();
+            var details = LogMessages.details(log, service.environment().millis()).toBuilder();
             if (request.getWithLagTimes()) {
                 details.getCursorsBuilderList()
                         .forEach(cursor -> cursor.setLagMs(
@@ -248,7 +248,8 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
                     LogMessages.settings(request.getSettings()));
             return AlterLogResponse.newBuilder()
                     .setLog(LogMessages.protocol(altered.log()))
-                    .setDetails(LogMessages.details(altered.description()))
+                    .setDetails(LogMessages.details(
+                            altered.description(), service.environment().millis()))
                     .build();
         });
     }
@@ -321,7 +322,7 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
             LogDescription log = logs.compact(CallContexts.current(request), request.getName(), request.getLogId());
             return CompactLogResponse.newBuilder()
                     .setLog(LogMessages.protocol(log.details().info()))
-                    .setDetails(LogMessages.details(log))
+                    .setDetails(LogMessages.details(log, service.environment().millis()))
                     .build();
         });
     }

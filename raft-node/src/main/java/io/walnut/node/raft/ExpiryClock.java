@@ -5,6 +5,7 @@ import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -26,15 +27,17 @@ public final class ExpiryClock {
 
     private final RaftServer.Division division;
     private final ClusterClock cluster;
+    private final InstantSource ownClock;
     private volatile ClusterClock.@Nullable Report leaderTime;
 
     // Guarded by this.
     private CompletableFuture<?> request = CompletableFuture.completedFuture(null);
     private long askedNanos = System.nanoTime() - INTERVAL.toNanos();
 
-    ExpiryClock(RaftServer.Division division, ClusterClock cluster) {
+    ExpiryClock(RaftServer.Division division, ClusterClock cluster, InstantSource ownClock) {
         this.division = division;
         this.cluster = cluster;
+        this.ownClock = ownClock;
     }
 
     /** @param own empty while the member starts */
@@ -57,7 +60,7 @@ public final class ExpiryClock {
             ask(leader).join();
         }
         ClusterClock.Report known = leaderTime;
-        long ownMs = System.currentTimeMillis();
+        long ownMs = ownClock.millis();
         return Optional.of(known == null ? ownMs : known.closestTo(ownMs, System.nanoTime()));
     }
 

@@ -136,9 +136,15 @@ final class GroupStart {
                 nodeId,
                 Files.createDirectories(options.directory()),
                 options.wal().segmentBytes(),
-                System::nanoTime);
+                options.environment());
         this.health = new MemberHealth(
-                nodeId, freeSpace, syncs, storage.maintenance(), members::votingProblem, options.access());
+                nodeId,
+                freeSpace,
+                syncs,
+                storage.maintenance(),
+                members::votingProblem,
+                options.access(),
+                options.environment());
     }
 
     private Optional<String> healthProblem() {
@@ -194,7 +200,8 @@ final class GroupStart {
                 new PeerVersions(storage::stateVersion),
                 interceptors,
                 members.roster(),
-                options.snapshots().sendRate());
+                options.snapshots().sendRate(),
+                options.environment());
     }
 
     private boolean isLeader(String peerId) {

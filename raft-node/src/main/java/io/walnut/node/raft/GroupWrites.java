@@ -7,7 +7,6 @@ import io.walnut.node.raft.state.Submission;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.FollowerFields;
-import io.walnut.node.task.Environment;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -38,12 +37,12 @@ public final class GroupWrites {
     private final ClusterClock clock;
     private final ClientId clientId = ClientId.randomId();
 
-    GroupWrites(RaftServer.Division division, int maxEntryBytes, RequestFailures failures, @Nullable LogView logs) {
+    GroupWrites(RaftServer.Division division, RaftOptions options, RequestFailures failures, @Nullable LogView logs) {
         this.division = division;
-        this.maxEntryBytes = maxEntryBytes;
+        this.maxEntryBytes = options.maxEntryBytes();
         this.failures = failures;
         this.logs = logs;
-        this.clock = new ClusterClock(new ClockSource(), Environment.system());
+        this.clock = new ClusterClock(new ClockSource(), options.environment());
     }
 
     /**

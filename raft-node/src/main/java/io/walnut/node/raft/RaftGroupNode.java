@@ -86,8 +86,8 @@ public final class RaftGroupNode implements AutoCloseable {
         this.indexThread = indexThread;
         this.logs = parts.state instanceof LogsState state ? new LogView(state, storage::batches) : null;
         RequestFailures failures = new RequestFailures(division, () -> watchdog.hasFailed() || closed.get());
-        this.writes = new GroupWrites(division, options.maxEntryBytes(), failures, logs);
-        this.expiryClock = new ExpiryClock(division, writes.clock());
+        this.writes = new GroupWrites(division, options, failures, logs);
+        this.expiryClock = new ExpiryClock(division, writes.clock(), options.environment());
         this.reads = new GroupReads(division, parts.applied, watch, storage, failures);
         this.snapshots = new GroupSnapshots(division, stateMachine, storage, parts.freeSpace);
     }

@@ -4,6 +4,7 @@ import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.security.AccessControl;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.WalObserver;
 import io.walnut.wal.WalOptions;
 import io.walnut.wal.logs.machine.IndexMaintenance;
@@ -34,6 +35,7 @@ import java.util.function.Consumer;
  * @param peerCalls interceptors for the requests of other members, outermost first
  * @param listenPort the port that this member listens on; 0 means the port in its entry of {@code peers}
  * @param access decides who counts as a member
+ * @param environment gives the member its time of day and its free space. Elections and heartbeats always run in real time
  */
 public record RaftOptions(
         String nodeId,
@@ -51,7 +53,8 @@ public record RaftOptions(
         List<PeerCall.Interceptor> peerCalls,
         int listenPort,
         AccessControl access,
-        Seeds seeds) {
+        Seeds seeds,
+        Environment environment) {
 
     private static final int KIB = 1024;
     private static final int MIB = 1024 * KIB;
@@ -144,7 +147,8 @@ public record RaftOptions(
                 List.of(),
                 0,
                 AccessControl.plaintext(nodeId),
-                Seeds.NONE);
+                Seeds.NONE,
+                Environment.system());
     }
 
     /** Returns the directory of this member's group. */
@@ -211,6 +215,10 @@ public record RaftOptions(
         return with(draft -> draft.seeds = newSeeds);
     }
 
+    public RaftOptions withEnvironment(Environment newEnvironment) {
+        return with(draft -> draft.environment = newEnvironment);
+    }
+
     private RaftOptions with(Consumer<Draft> change) {
         Draft draft = new Draft(this);
         change.accept(draft);
@@ -230,7 +238,8 @@ public record RaftOptions(
                 draft.peerCalls,
                 draft.listenPort,
                 draft.access,
-                draft.seeds);
+                draft.seeds,
+                draft.environment);
     }
 
     /** A mutable copy of the options that can be changed. */
@@ -247,6 +256,7 @@ public record RaftOptions(
         private int listenPort;
         private AccessControl access;
         private Seeds seeds;
+        private Environment environment;
 
         Draft(RaftOptions from) {
             bindHost = from.bindHost;
@@ -261,6 +271,7 @@ public record RaftOptions(
             listenPort = from.listenPort;
             access = from.access;
             seeds = from.seeds;
+            environment = from.environment;
         }
     }
 }

@@ -1,5 +1,7 @@
 package io.walnut.node.task;
 
+import java.io.IOException;
+import java.nio.file.FileStore;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.concurrent.CompletableFuture;
@@ -33,6 +35,11 @@ public interface Environment extends InstantSource {
 
     /** Returns the processor time that the calling platform thread has used. */
     long threadCpuNanos();
+
+    /** Returns the free space of a disk. */
+    default long usableBytes(FileStore disk) throws IOException {
+        return disk.getUsableSpace();
+    }
 
     /** Returns a generator that is good enough for ids, and that any thread may use. */
     RandomGenerator random();

@@ -16,8 +16,8 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** The real clocks and threads. */
-final class SystemEnvironment implements Environment {
+/** The real clocks and threads. The test kit extends this class, to skip time and to fill disks. */
+public class SystemEnvironment implements Environment {
     static final Environment INSTANCE = new SystemEnvironment();
 
     private final SecureRandom random = new SecureRandom();

@@ -82,7 +82,7 @@ public final class AlarmWatch {
             rules = null;
             String leader = TermAndRole.leaderId(division.getInfo());
             if (leader == null || leader.equals(nodeId)) {
-                board.updateOwn(health.troubles(), System.currentTimeMillis());
+                board.updateOwn(health.troubles(), health.clock.millis());
             }
         } catch (RuntimeException e) { // the group is being closed, or its role has just changed
             LOG.debug("cannot update the alarms; retrying", e);
@@ -112,7 +112,7 @@ public final class AlarmWatch {
         if (hasFutureTime.getAsBoolean()) {
             causes.merge(nodeId, Alarm.Kind.FUTURE_TIME.bit(), (known, future) -> known | future);
         }
-        board.update(causes, System.currentTimeMillis());
+        board.update(causes, health.clock.millis());
         for (MemberReading follower : followers) {
             HealthReport report = follower.health();
             if (!follower.answers() || (report != null && report.alarmsHash() != board.hash())) {

@@ -1,12 +1,12 @@
 package io.walnut.node.raft.health;
 
+import io.walnut.node.task.Environment;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,7 +34,7 @@ public final class FreeSpaceMonitor {
     private final String nodeId;
     private final Path directory;
     private final long neededBytes;
-    private final LongSupplier nanoClock;
+    private final Environment environment;
 
     /** Cached, because finding it parses the list of all mounts. Owned by the thread that calls {@link #poll}. */
     private @Nullable FileStore store;
@@ -52,11 +52,11 @@ public final class FreeSpaceMonitor {
      * @param directory an existing directory on the log's disk
      * @param neededBytes the size of the next segment
      */
-    public FreeSpaceMonitor(String nodeId, Path directory, long neededBytes, LongSupplier nanoClock) {
+    public FreeSpaceMonitor(String nodeId, Path directory, long neededBytes, Environment environment) {
         this.nodeId = nodeId;
         this.directory = directory;
         this.neededBytes = neededBytes;
-        this.nanoClock = nanoClock;
+        this.environment = environment;
         poll();
     }
 
@@ -74,7 +74,7 @@ public final class FreeSpaceMonitor {
     /** Describes the problem if the file system hangs. Otherwise empty. */
     public Optional<String> hanging() {
         long since = pollingSinceNanos;
-        long waiting = since == IDLE ? 0 : nanoClock.getAsLong() - since;
+        long waiting = since == IDLE ? 0 : environment.nanoTime() - since;
         return waiting < HANG_LIMIT.toNanos()
                 ? Optional.empty()
                 : Optional.of("the file system of " + directory + " on node " + nodeId + " has not answered for "
@@ -92,11 +92,11 @@ public final class FreeSpaceMonitor {
     public void poll() {
         Measurement before = latest;
         long free;
-        pollingSinceNanos = nanoClock.getAsLong();
+        pollingSinceNanos = environment.nanoTime();
         try {
             FileStore current = store == null ? Files.getFileStore(directory) : store;
             store = current;
-            free = current.getUsableSpace();
+            free = environment.usableBytes(current);
         } catch (IOException e) {
             LOG.debug("node={} cannot read the free space of {}", nodeId, directory, e);
             free = Long.MAX_VALUE;

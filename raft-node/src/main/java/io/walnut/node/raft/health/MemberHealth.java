@@ -6,6 +6,7 @@ import io.walnut.node.raft.transport.HealthReport;
 import io.walnut.node.raft.transport.MemberReading;
 import io.walnut.node.security.AccessControl;
 import io.walnut.wal.logs.StateVersion;
+import java.time.InstantSource;
 import java.util.Optional;
 import java.util.function.Supplier;
 
@@ -19,6 +20,7 @@ public final class MemberHealth {
     private final StorageMaintenance maintenance;
     private final Supplier<Optional<String>> missingEntries;
     private final AccessControl access;
+    final InstantSource clock;
     private final SlowDiskDetector disk;
     private final AlarmBoard alarms;
     private final PauseDetector pauses;
@@ -33,12 +35,14 @@ public final class MemberHealth {
             SyncTimes syncs,
             StorageMaintenance maintenance,
             Supplier<Optional<String>> missingEntries,
-            AccessControl access) {
+            AccessControl access,
+            InstantSource clock) {
         this.freeSpace = freeSpace;
         this.syncs = syncs;
         this.maintenance = maintenance;
         this.missingEntries = missingEntries;
         this.access = access;
+        this.clock = clock;
         this.disk = new SlowDiskDetector(nodeId, System.nanoTime());
         this.alarms = new AlarmBoard(nodeId);
         this.pauses = new PauseDetector(nodeId);
@@ -95,7 +99,7 @@ public final class MemberHealth {
     }
 
     HealthReport report() {
-        return new HealthReport(troubles(), syncs.micros(), syncs.areSlow(), System.currentTimeMillis(), alarms.hash());
+        return new HealthReport(troubles(), syncs.micros(), syncs.areSlow(), clock.millis(), alarms.hash());
     }
 
     /** Returns the {@linkplain Alarm.Kind#bit bits} of the alarms that this member can detect by itself. */

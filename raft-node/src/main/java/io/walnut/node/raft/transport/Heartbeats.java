@@ -4,6 +4,7 @@ import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.wal.logs.StateVersion;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -122,7 +123,8 @@ final class Heartbeats {
             return;
         }
         long count = ++sent;
-        long askedMs = System.currentTimeMillis();
+        InstantSource clock = appender.transport.setup.clock();
+        long askedMs = clock.millis();
         long askedNanos = System.nanoTime();
         appender.getFollower().updateLastRpcSendTime(true);
         var _ = appender.transport
@@ -133,7 +135,7 @@ final class Heartbeats {
                     }
                     if (reply != null) {
                         answered = Math.max(answered, count);
-                        last = new LastReply(reply, askedMs, System.currentTimeMillis(), askedNanos, System.nanoTime());
+                        last = new LastReply(reply, askedMs, clock.millis(), askedNanos, System.nanoTime());
                         recordVersion(FollowerFields.stateVersionOf(reply));
                         handle(reply, number, matched);
                         sendIfWanted();

@@ -65,7 +65,7 @@ final class PeerTransport implements RaftServerRpc {
     final SnapshotThrottle snapshotThrottle;
 
     private final RaftServer server;
-    private final WalnutRpc.Setup setup;
+    final WalnutRpc.Setup setup;
     private final ConnectionGate gate;
     private final Duration timeout;
     /** At most one task for each link. */

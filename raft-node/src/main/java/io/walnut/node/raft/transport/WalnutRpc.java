@@ -4,6 +4,7 @@ import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.transport.wire.PeerVersions;
 import io.walnut.node.security.AccessControl;
 import java.net.InetSocketAddress;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Objects;
 import org.apache.ratis.conf.Parameters;
@@ -26,6 +27,7 @@ public final class WalnutRpc implements RpcType {
      * @param address where the peer port listens
      * @param interceptors for the requests of other members, outermost first
      * @param snapshotBytesPerSecond the limit for sending snapshots, to all followers together; 0 for no limit
+     * @param clock the time of day, with which a leader compares that of its followers
      */
     public record Setup(
             InetSocketAddress address,
@@ -33,7 +35,8 @@ public final class WalnutRpc implements RpcType {
             PeerVersions versions,
             List<PeerCall.Interceptor> interceptors,
             Roster roster,
-            long snapshotBytesPerSecond) {
+            long snapshotBytesPerSecond,
+            InstantSource clock) {
         /** Returns the parameters for Ratis's server. */
         public Parameters parameters() {
             Parameters parameters = new Parameters();

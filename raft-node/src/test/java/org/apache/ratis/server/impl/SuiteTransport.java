@@ -7,6 +7,7 @@ import io.walnut.node.security.AccessControl;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.InstantSource;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -90,7 +91,8 @@ public final class SuiteTransport implements ServerFactory {
                 new PeerVersions(() -> 1),
                 List.of(new SuiteInjections(server)),
                 Roster.NONE,
-                0);
+                0,
+                InstantSource.system());
         ServerFactory factory = new WalnutRpc().newFactory(setup.parameters());
         ours = factory;
         return new Both(grpc.newRaftServerRpc(server), factory.newRaftServerRpc(server));
