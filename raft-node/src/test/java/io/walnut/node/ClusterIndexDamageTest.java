@@ -146,6 +146,7 @@ class ClusterIndexDamageTest {
     }
 
     @Test
+    @Tag("slow")
     void aLayerOfTheImageIsReplacedByAScrubOrAtAStart() throws Exception {
         start(1, 2, 3);
         for (int i = 0; i < 10; i++) {
@@ -266,6 +267,7 @@ class ClusterIndexDamageTest {
     }
 
     @Test
+    @Tag("slow")
     void clientsContinueAtOtherMembersWhileAFileIsLost() throws Exception {
         start(1, 2, 3);
         List<String> names = files(1).files();

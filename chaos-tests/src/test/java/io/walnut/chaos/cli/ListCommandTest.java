@@ -60,6 +60,7 @@ class ListCommandTest {
 
     /** What is said of a cluster that there is not must be true of one that there is. */
     @Test
+    @Tag("slow")
     void theOutlineOfABackendIsThatOfItsClusters() throws Exception {
         for (ClusterBackend backend : ClusterBackends.all()) {
             if (backend.missing().isPresent()) {

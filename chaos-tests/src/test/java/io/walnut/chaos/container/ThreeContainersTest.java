@@ -63,6 +63,7 @@ class ThreeContainersTest {
      */
     @Test
     @Timeout(value = 8, unit = TimeUnit.MINUTES)
+    @Tag("slow")
     void aMemberThatComesBackElsewhereIsFound() throws Exception {
         try (DockerCluster cluster = new DockerCluster(DockerEngine.IMAGE, 3, Peers.BY_NAME)) {
             try {

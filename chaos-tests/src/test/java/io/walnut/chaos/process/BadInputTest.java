@@ -167,6 +167,7 @@ class BadInputTest {
 
     @ParameterizedTest
     @ValueSource(ints = {2 * LARGEST_RECORD, 6 << 20, 20 << 20})
+    @Tag("slow")
     void aRecordThatIsTooLargeInTheMiddleOfAFileEndsTheAppendAndSaysWhere(int bytes) throws Exception {
         String log = "middle-" + bytes;
         walnut.createLog(log);

@@ -42,6 +42,7 @@ class ClockTest {
     private int logs;
 
     @Test
+    @Tag("slow")
     void aRunningClusterGoesByTheClocksThatAreSet() throws Exception {
         try (Cluster cluster = new ProcessCluster(directory.resolve("cluster"), 3)) {
             if (cluster.ability(Clocks.class).isEmpty()) {

@@ -44,6 +44,7 @@ class DamagedLeaderTest {
     Path directory;
 
     @Test
+    @Tag("slow")
     void theFollowerKeepsItsHeapAndCatchesUpAndCountsAgainWhenTheRecordIsRepaired() throws Exception {
         LocalCluster.Settings settings = LogContent.steadyNodes().heap(HEAP).with("wal.segment-size", "16MiB");
         try (LocalCluster cluster = LocalCluster.create(directory.resolve("cluster"), settings);

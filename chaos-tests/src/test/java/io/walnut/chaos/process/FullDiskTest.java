@@ -144,6 +144,7 @@ class FullDiskTest {
     }
 
     @Test
+    @Tag("slow")
     void aTailLeavesAFollowerThatCannotStoreEntries() throws Exception {
         append(LINES, 0);
         String leader = LogContent.leader(walnut);
@@ -194,6 +195,7 @@ class FullDiskTest {
 
     /** The leader has free space, and cannot commit with that alone. */
     @Test
+    @Tag("slow")
     void aMajorityOfTheDisksIsFull() throws Exception {
         append(LINES, 0);
         String leader = LogContent.leader(walnut);

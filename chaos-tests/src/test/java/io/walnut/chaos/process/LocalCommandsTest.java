@@ -88,6 +88,7 @@ class LocalCommandsTest {
     }
 
     @Test
+    @Tag("slow")
     void aNodeThatCannotStartIsReportedAndTheOthersStay() throws Exception {
         Path cluster = directory.resolve("cluster");
         try {
@@ -125,6 +126,7 @@ class LocalCommandsTest {
     }
 
     @Test
+    @Tag("slow")
     void ofTwoAtOnceOneWorks() throws Exception {
         Path cluster = directory.resolve("cluster");
         List<String> arguments = List.of(
@@ -230,6 +232,7 @@ class LocalCommandsTest {
 
     /** Every value of a byte, the longest line that a record takes, empty lines, and no newline at the end. */
     @Test
+    @Tag("slow")
     void demoWithLinesThatAreNoText() throws Exception {
         byte[] bytes = new byte[(2 << 20) + 2_000];
         for (int i = 0; i < bytes.length; i++) {

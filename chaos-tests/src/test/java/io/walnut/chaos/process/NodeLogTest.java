@@ -85,6 +85,7 @@ class NodeLogTest {
     }
 
     @Test
+    @Tag("slow")
     void clientsThatHangUpLeaveNoStackTraces() throws Exception {
         for (int i = 0; i < LARGE_RECORDS; i++) {
             walnut.append(LOG, Record.of(new byte[LARGE_RECORD_BYTES]));
@@ -132,6 +133,7 @@ class NodeLogTest {
     }
 
     @Test
+    @Tag("slow")
     void aNodeOfAnotherClusterIsLoggedByTheMembersAndSaysThatItFindsNoLeader() throws Exception {
         NodeLayout lost = cluster.nodes().getLast();
         cluster.stop(lost.id());

@@ -36,6 +36,7 @@ class ContainerRunTest {
 
     @Test
     @Timeout(value = 8, unit = TimeUnit.MINUTES)
+    @Tag("slow")
     void containersUnderFaultsKeepTheirGuarantees() throws Exception {
         try (Cluster cluster = ClusterBackends.named(ContainerCluster.KIND).create(directory.resolve("cluster"), 3)) {
             ChaosRun.Result result = CheckedRun.on(

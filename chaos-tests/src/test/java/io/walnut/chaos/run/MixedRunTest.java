@@ -36,6 +36,7 @@ class MixedRunTest {
     Path directory;
 
     @Test
+    @Tag("slow")
     void everyWorkloadLeavesItsKindOfOperations() throws Exception {
         try (Cluster cluster = new ProcessCluster(directory.resolve("cluster"), 3)) {
             ChaosRun.Result result = new ChaosRun(

@@ -54,6 +54,7 @@ class StandbyArchiveTest {
     }
 
     @Test
+    @Tag("slow")
     void aNewClusterReadsTheOldPacksAndDeletesOnlyItsOwn() throws Exception {
         regions.configure("host1", "node.id: host1\ncluster.id: prod\ncluster.peers: host1=host1:7421:7420\n");
         regions.run("walnut server --config walnut.yaml # on host1");

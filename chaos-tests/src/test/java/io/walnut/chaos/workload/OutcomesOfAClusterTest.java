@@ -41,6 +41,7 @@ class OutcomesOfAClusterTest {
     private final List<Call> calls = new ArrayList<>();
 
     @Test
+    @Tag("slow")
     void whatIsWrittenDownIsTrue() throws Exception {
         Path file = directory.resolve("history.jsonl");
         // No leader may be replaced or step down within the deadline of an append.

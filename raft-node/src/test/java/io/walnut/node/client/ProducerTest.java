@@ -168,6 +168,7 @@ class ProducerTest extends WithNode {
     }
 
     @Test
+    @Tag("slow")
     void whatALogHasForgottenIsRefusedAndNewProducersGoOn() throws Exception {
         walnut.createLog("crowded");
         detour.holdRequests();

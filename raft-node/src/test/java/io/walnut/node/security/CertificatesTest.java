@@ -65,6 +65,7 @@ class CertificatesTest {
     }
 
     @Test
+    @Tag("slow")
     void orderRepetitionsAndUnrelatedCertificatesDoNotMatter() throws Exception {
         TestCertificate upper = root.issue("upper");
         TestCertificate lower = upper.issue("lower");

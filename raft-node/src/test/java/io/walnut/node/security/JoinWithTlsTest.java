@@ -39,6 +39,7 @@ class JoinWithTlsTest {
     }
 
     @Test
+    @Tag("slow")
     void aMemberThatMissedAJoinElectsTheNewMemberButTellsAnOutsiderNothing(@TempDir Path directory) throws Exception {
         try (SecureCluster cluster = new SecureCluster(directory, 5, "{}");
                 Walnut walnut = cluster.client(cluster.issue("admin:root")).build()) {

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -30,6 +31,12 @@ class TierFaultsTest {
         TRIM
     }
 
+    @Test
+    void aLeaderMayCrashAtAnyPoint() throws IOException {
+        noRecordIsLostAndNoObjectIsLeftBehind(Kind.CRASH);
+    }
+
+    @Tag("slow")
     @ParameterizedTest
     @EnumSource
     void noRecordIsLostAndNoObjectIsLeftBehind(Kind kind) throws IOException {

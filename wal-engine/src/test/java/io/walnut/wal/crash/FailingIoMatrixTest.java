@@ -336,6 +336,7 @@ class FailingIoMatrixTest {
     }
 
     @TestFactory
+    @Tag("slow")
     List<DynamicTest> everyCellHasTheOutcomeThatIsWritten() throws Exception {
         Map<String, String> written = document();
         List<DynamicTest> cells = new ArrayList<>();

@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Tag("full")
 class FailingStorageTest {
     private static final long FIRST_SEED = Long.getLong("walnut.seed", 1);
-    private static final int SCENARIOS = 3 * Scenario.Mix.values().length;
+    private static final int MIXES = Scenario.Mix.values().length;
     private static final int STEPS = 14;
     private static final int IMAGES = 2;
 
@@ -60,9 +60,20 @@ class FailingStorageTest {
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "SHORT_READ") // no error: bytes that are not there
     @Timeout(value = 2, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void isTypedAndLosesNothing(Operation operation) {
+        failEverywhere(operation, MIXES);
+    }
+
+    @Tag("slow")
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "SHORT_READ")
+    void theSameHoldsInMoreScenarios(Operation operation) {
+        failEverywhere(operation, 3 * MIXES);
+    }
+
+    private static void failEverywhere(Operation operation, int scenarios) {
         Map<String, Integer> outcomes = new TreeMap<>();
         int cells = 0;
-        for (long seed = FIRST_SEED; seed < FIRST_SEED + SCENARIOS; seed++) {
+        for (long seed = FIRST_SEED; seed < FIRST_SEED + scenarios; seed++) {
             for (Failure failure : Failure.values()) {
                 for (boolean lasting : new boolean[] {false, true}) {
                     long occurrence = 1;

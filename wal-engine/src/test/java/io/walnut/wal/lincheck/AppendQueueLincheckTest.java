@@ -83,6 +83,7 @@ class AppendQueueLincheckTest {
     }
 
     @Test
+    @Tag("slow")
     void everyInterleavingIsThatOfAList() {
         Interleavings.briefly(SCENARIOS).sequentialSpecification(Model.class).check(Queue.class);
     }

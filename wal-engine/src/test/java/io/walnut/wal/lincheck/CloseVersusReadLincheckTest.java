@@ -78,6 +78,7 @@ class CloseVersusReadLincheckTest {
     }
 
     @Test
+    @Tag("slow")
     void aReaderGetsTheRecordOrAClosedException() {
         Interleavings.briefly(SCENARIOS).sequentialSpecification(Model.class).check(Closing.class);
     }

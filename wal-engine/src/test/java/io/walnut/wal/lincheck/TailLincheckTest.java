@@ -90,6 +90,7 @@ class TailLincheckTest {
     }
 
     @Test
+    @Tag("slow")
     void aTailSeesEveryRecordOnceWhenItIsDurable() {
         Interleavings.oneByOne(SCENARIOS).sequentialSpecification(Model.class).check(Tails.class);
     }

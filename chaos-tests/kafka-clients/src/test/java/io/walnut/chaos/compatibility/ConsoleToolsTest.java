@@ -19,6 +19,7 @@ class ConsoleToolsTest {
     }
 
     @Test
+    @Tag("slow")
     void toolsCreateChangeAndDeleteATopic() throws Exception {
         String topics = "kafka-topics.sh --topic managed ";
         String configs = "kafka-configs.sh --entity-type topics --entity-name managed ";
@@ -62,6 +63,7 @@ class ConsoleToolsTest {
     }
 
     @Test
+    @Tag("slow")
     void getOffsetsSearchesByTheTimesOfRecords() throws Exception {
         kafka.create("timed", Map.of());
         kafka.write(

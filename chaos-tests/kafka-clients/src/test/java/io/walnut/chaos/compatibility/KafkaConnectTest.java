@@ -26,6 +26,7 @@ class KafkaConnectTest {
     private static final String TOPIC = "connect-lines";
 
     @Test
+    @Tag("slow")
     void connectorsContinueAfterARestartOfTheWorker(KafkaProbe kafka, @TempDir Path directory) throws Exception {
         String url = "http://127.0.0.1:" + FreePorts.onLoopback(1).getFirst();
         // The last setting saves a scan of every class on the class path.

@@ -32,6 +32,7 @@ class KafkaMigrationTest {
             Map.of("retention.ms", "864000000", "segment.bytes", "16777216");
 
     @Test
+    @Tag("slow")
     void consumersContinueOnWalnut(KafkaProbe walnut, @TempDir Path directory) throws Exception {
         List<Integer> ports = FreePorts.onLoopback(2);
         try (var broker = startBroker(directory, ports.get(0), ports.get(1))) {

@@ -164,6 +164,7 @@ class TieredClusterTest {
 
     /** Opening a named pipe hangs until it has a writer, and ignores interrupts, as a hanging file system does. */
     @Test
+    @Tag("slow")
     void silentStoreFailsATailInSpiteOfItsHeartbeats() throws Exception {
         walnut.createLog("silent", LogSettings.KEEP_ALL.withKeepLocalBytes(1));
         append("silent", "old");
