@@ -1,9 +1,10 @@
 package io.walnut.node.service;
 
+import static io.walnut.testing.Await.await;
+
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.net.FreePorts;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.RatisMember;
@@ -95,9 +96,7 @@ final class ServedMember implements AutoCloseable {
     }
 
     ServedMember awaitLeading() {
-        LoopbackCluster.await(
-                "the member leads",
-                () -> group.isReadyLeader() && replica.stale().isEmpty());
+        await("the member leads", () -> group.isReadyLeader() && replica.stale().isEmpty());
         return this;
     }
 

@@ -1,11 +1,11 @@
 package io.walnut.node.service;
 
 import static io.walnut.node.service.ServedMember.CALL;
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.batch.RecordPage;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.bootstrap.RestoredMember;
 import io.walnut.node.read.RecordHash;
@@ -139,7 +139,7 @@ class TransactionOperationsTest {
             return sink.offsets;
         });
         Thread.startVirtualThread(tail);
-        LoopbackCluster.await("the tail is at the stable offset", () -> sink.endOffset == 1);
+        await("the tail is at the stable offset", () -> sink.endOffset == 1);
 
         end(true);
         assertThat(tail.get(60, TimeUnit.SECONDS)).containsExactly(0L, 1L, 2L);
@@ -225,7 +225,7 @@ class TransactionOperationsTest {
                 directory,
                 1 << 30,
                 Environment.system())) {
-            LoopbackCluster.await(
+            await(
                     "the transaction has ended",
                     () -> member.replica.openTransactions(1).isEmpty());
         }

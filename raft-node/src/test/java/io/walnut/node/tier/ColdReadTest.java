@@ -1,12 +1,12 @@
 package io.walnut.node.tier;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import com.google.common.primitives.Bytes;
 import io.walnut.node.batch.RecordPage;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.read.PageReader;
@@ -142,7 +142,7 @@ class ColdReadTest {
                 .hasMessageContaining("no answer within 100ms");
         assertThat(reader.recheck(sim.index.archive(), Duration.ZERO)).isPresent();
         answers.complete(true);
-        LoopbackCluster.await(
+        await(
                 "the problem has ended",
                 () -> reader.recheck(sim.index.archive(), Duration.ZERO).isEmpty());
     }
@@ -183,7 +183,7 @@ class ColdReadTest {
             PageReader pages =
                     large.pages(large.reader(new SteppedStore(large.objects), 256 << 10, Duration.ofDays(1)));
             Set<Long> waiting = new HashSet<>(large.index.ids());
-            LoopbackCluster.await("each log has delivered a page", () -> {
+            await("each log has delivered a page", () -> {
                 waiting.removeIf(id -> assertDoesNotThrow(() -> pages.read(id, one(0, Duration.ZERO)))
                                 .orElseThrow()
                                 .nextOffset()
