@@ -1,5 +1,6 @@
 package io.walnut.cli.backup;
 
+import io.walnut.node.grpc.admin.BackupSource;
 import io.walnut.node.grpc.admin.RemoteSnapshot;
 import io.walnut.node.objects.ObjectLock;
 import io.walnut.node.raft.members.HistoryId;
@@ -108,10 +109,10 @@ final class BackupRun implements AutoCloseable {
     /**
      * Stores the snapshot. After a failure, this can be called with that of another node.
      *
-     * @param others see {@link RemoteSnapshot#downloadIfIntact}
+     * @param others see {@link BackupSource#downloadIfIntact}
      * @throws WalCorruptException if the node's files are damaged
      */
-    Backup store(RemoteSnapshot snapshot, List<String> others) throws IOException, InterruptedException {
+    Backup store(BackupSource snapshot, List<String> others) throws IOException, InterruptedException {
         lostPacks.clear();
         List<SnapshotFile> files = snapshot.files();
         Path scratch = Files.createTempDirectory("walnut-backup-");
@@ -174,7 +175,7 @@ final class BackupRun implements AutoCloseable {
         }
     }
 
-    private void requireSameHistory(RemoteSnapshot snapshot, String history) throws IOException {
+    private void requireSameHistory(BackupSource snapshot, String history) throws IOException {
         if (last != null && !last.cluster().equals(snapshot.cluster())) {
             throw new IOException(archive.location() + " has backups of cluster " + last.cluster() + ", not of "
                     + snapshot.cluster() + "; give each cluster a location of its own");
@@ -190,7 +191,7 @@ final class BackupRun implements AutoCloseable {
         }
     }
 
-    private Backup.Stored store(RemoteSnapshot snapshot, int number, SnapshotFile file, Path scratch)
+    private Backup.Stored store(BackupSource snapshot, int number, SnapshotFile file, Path scratch)
             throws IOException, InterruptedException {
         Backup.Stored known = byStamp.get(file.stamp());
         if (known != null) {
@@ -209,7 +210,7 @@ final class BackupRun implements AutoCloseable {
     }
 
     /** An unused pack is stored if it can be read, because a restore to an earlier point may need it. */
-    private Optional<Backup.StoredPack> store(RemoteSnapshot snapshot, PackUsage usage, List<String> others)
+    private Optional<Backup.StoredPack> store(BackupSource snapshot, PackUsage usage, List<String> others)
             throws IOException, InterruptedException {
         Pack pack = usage.pack();
         Backup.StoredPack known = knownPacks.get(pack.id());

@@ -32,7 +32,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** A snapshot that a node holds until this is closed: the client of {@link SnapshotService}. Thread-safe. */
-public final class RemoteSnapshot implements AutoCloseable {
+public final class RemoteSnapshot implements BackupSource, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RemoteSnapshot.class);
     private static final int ATTEMPTS = 4;
     private static final Duration PAUSE = Duration.ofMillis(250);
@@ -64,23 +64,27 @@ public final class RemoteSnapshot implements AutoCloseable {
                 .getIndex();
     }
 
+    @Override
     public String cluster() {
         return held.getClusterId();
     }
 
+    @Override
     public String node() {
         return held.getNodeId();
     }
 
+    @Override
     public long index() {
         return held.getIndex();
     }
 
+    @Override
     public Instant time() {
         return Instant.ofEpochMilli(held.getTimeMs());
     }
 
-    /** The snapshot has all that was acknowledged before this time. */
+    @Override
     public long completeMs() {
         return held.getCompleteMs();
     }
@@ -102,14 +106,14 @@ public final class RemoteSnapshot implements AutoCloseable {
         return held.getTierEncrypted();
     }
 
-    /** The image, then the segments in order. */
+    @Override
     public List<SnapshotFile> files() {
         return held.getFilesList().stream()
                 .map(file -> new SnapshotFile(file.getName(), file.getBytes(), file.getStamp()))
                 .toList();
     }
 
-    /** Copies the file with this position in {@link #files}. */
+    @Override
     public void download(int file, Path target) throws IOException, InterruptedException {
         try (OutputStream out = Files.newOutputStream(target)) {
             for (long position = 0; position < held.getFiles(file).getBytes(); ) {
@@ -137,11 +141,7 @@ public final class RemoteSnapshot implements AutoCloseable {
                         "the archive is damaged: " + pack.name() + " is missing, or does not match its checksum"));
     }
 
-    /**
-     * Reads a pack through the node, and verifies it. Empty if it is missing or damaged.
-     *
-     * @param others the client addresses of nodes to ask in that case, because this node's view of the store may be wrong
-     */
+    @Override
     public Optional<byte[]> downloadIfIntact(Pack pack, List<String> others) throws IOException {
         Optional<byte[]> content = readPack(pack, address);
         for (String other : others) {
@@ -200,7 +200,7 @@ public final class RemoteSnapshot implements AutoCloseable {
         }
     }
 
-    /** Has {@link #close} tell the node to check its files. */
+    @Override
     public void markDamaged() {
         damaged = true;
     }
