@@ -10,6 +10,9 @@ import io.walnut.simulation.cluster.SimulatedStore;
 import io.walnut.simulation.kafka.KafkaClients;
 import io.walnut.simulation.model.Coverage;
 import io.walnut.simulation.model.Model;
+import io.walnut.simulation.operator.Backups;
+import io.walnut.simulation.operator.OlderVolumes;
+import io.walnut.simulation.operator.Takeovers;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Administration;
 import io.walnut.simulation.workload.Mishaps;
@@ -104,6 +107,9 @@ public final class ProductWorld implements World {
         reading = new Reading(scene);
         activities = List.of(
                 new Mishaps(scene),
+                new Backups(scene, this::continueOn),
+                new Takeovers(scene, this::continueOn),
+                new OlderVolumes(scene),
                 administration,
                 reading,
                 new Writing(scene, "Writer 1"),

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.HashSet;
+import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
@@ -22,7 +23,7 @@ public final class MemberDisk {
     private int snapshotCount;
 
     /** An image, and the directory with links to its index files. Neither ever changes. */
-    public record Snapshot(long index, ByteString image, Path files) {}
+    public record Snapshot(long index, long neededLsn, ByteString image, Path files, List<String> fileNames) {}
 
     MemberDisk(Path directory) throws IOException {
         this.directory = Files.createDirectories(directory);
@@ -49,14 +50,17 @@ public final class MemberDisk {
         entries.put(index, command);
     }
 
-    /** Takes a snapshot, and at once removes every entry that it does not need. */
-    void takeSnapshot(LogsState state, long index) throws IOException {
+    /** Takes a snapshot, and optionally removes every entry that it does not need. */
+    void takeSnapshot(LogsState state, long index, boolean clean) throws IOException {
         Path files = Files.createDirectory(directory.resolve("snapshot-" + ++snapshotCount));
         try (ReplicatedState.Capture capture = state.capture();
                 ByteString.Output image = ByteString.newOutput()) {
-            capture.linkFilesInto(files);
+            List<String> names = capture.linkFilesInto(files);
             capture.writeTo(image);
-            snapshot = new Snapshot(index, image.toByteString(), files);
+            snapshot = new Snapshot(index, capture.neededLsn(), image.toByteString(), files, names);
+            if (!clean) {
+                return;
+            }
             Set<Long> live = new HashSet<>();
             state.index().eachBatch(0, index + 1, (_, batch) -> live.add(batch.lsn()));
             entries.headMap(index, true).keySet().removeIf(lsn -> lsn < capture.neededLsn() || !live.contains(lsn));

@@ -6,6 +6,7 @@ import io.walnut.simulation.model.Model;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,6 +25,7 @@ public final class ScriptedGroup implements Closeable {
     public final Map<String, String> settings;
     public final Model model;
     public final List<SimulatedNode> nodes = new ArrayList<>();
+    private final Path directory;
     private final List<Committed> committed = new ArrayList<>();
 
     UpgradeSchedule schedule = UpgradeSchedule.NONE;
@@ -56,9 +58,24 @@ public final class ScriptedGroup implements Closeable {
         this.model = model;
         this.history = history;
         this.settings = settings;
+        this.directory = directory;
         for (String id : List.of("n1", "n2", "n3")) {
             nodes.add(new SimulatedNode(this, id, directory.resolve(id)));
         }
+    }
+
+    /** Returns another group on the same store, with its own model, stopped nodes and empty disks. */
+    public ScriptedGroup fork(String itsHistory, List<Committed> past) throws IOException {
+        var other = new ScriptedGroup(
+                scheduler, store, model.forReplayOf(past.size()), itsHistory, settings, newDirectory());
+        past.forEach(entry -> other.commit(entry.term, entry.timeMs, entry.command));
+        other.nodes.forEach(node -> node.reportedVersion = nodes.getFirst().reportedVersion);
+        return other;
+    }
+
+    /** Returns an empty directory that lasts until the run ends. */
+    public Path newDirectory() throws IOException {
+        return Files.createTempDirectory(directory, "");
     }
 
     /** Commits an entry. Before the nodes start, this gives the group a past. */

@@ -142,7 +142,11 @@ public final class SimulatedNode {
     }
 
     public void takeSnapshot() throws IOException {
-        disk.takeSnapshot(member.state, member.applied);
+        takeSnapshot(true);
+    }
+
+    public void takeSnapshot(boolean clean) throws IOException {
+        disk.takeSnapshot(member.state, member.applied, clean);
     }
 
     /** Returns false unless this is a running follower that is behind the leader. */

@@ -37,6 +37,11 @@ public final class SimulatedStore {
         return List.copyOf(objects.subMap(prefix, prefix + Character.MAX_VALUE).keySet());
     }
 
+    /** Returns a view whose requests neither wait nor fail. Real threads may read it while the driver waits for them. */
+    public ObjectStore direct() {
+        return client(null, () -> false);
+    }
+
     /** Returns the store as a simulated thread of one process sees it. */
     public ObjectStore client(Environment environment, BooleanSupplier hasCrashed) {
         return new ObjectStore() {
@@ -77,6 +82,9 @@ public final class SimulatedStore {
             }
 
             private <T> T request(Supplier<T> action) throws IOException {
+                if (environment == null) {
+                    return action.get();
+                }
                 RandomGenerator random = scheduler.random();
                 pause(random.nextLong(1, 20));
                 if (random.nextDouble() < failureRate) {

@@ -22,6 +22,10 @@ public enum Feature {
     LEASE,
     PARTITIONS,
     IMPORT,
+    RESTORE,
+    RESTORE_LOG,
+    TAKEOVER,
+    OLDER_VOLUMES,
     SEAL,
     UPGRADE,
     REWIND

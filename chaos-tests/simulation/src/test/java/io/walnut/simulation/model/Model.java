@@ -9,8 +9,10 @@ import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.machine.ArchiveIndex;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -42,10 +44,28 @@ public final class Model {
     private final Coverage coverage;
     private final Consumer<String> trace;
     private long index = -1;
+    private long replayedEntries;
 
     public Model(Coverage coverage, Consumer<String> trace) {
         this.coverage = coverage;
         this.trace = trace;
+    }
+
+    /** Returns an empty model that keeps its first entries out of the trace. */
+    public Model forReplayOf(long entries) {
+        var other = new Model(coverage, trace);
+        other.clockSlackMs = clockSlackMs;
+        other.replayedEntries = entries;
+        return other;
+    }
+
+    public ArchiveIndex archive() {
+        return replica.archive();
+    }
+
+    /** Also returns the deleted logs. */
+    public List<ModelLog> allLogs() {
+        return List.copyOf(logs.values());
     }
 
     /** Returns the index of the last committed entry. */
@@ -153,10 +173,8 @@ public final class Model {
             // RemovalRules judges these.
             case Command.Expire _, Command.Retain _, Command.Compact _ -> {}
             // These must not change any record.
-            case Command.ResolveProducer _,
-                    Command.SweepPacks _,
-                    Command.AdoptPacks _,
-                    Command.ForgetDeletedLogs _ -> {}
+            case Command.ResolveProducer _, Command.SweepPacks _, Command.AdoptPacks _ -> {}
+            case Command.ForgetDeletedLogs _ -> logs.values().forEach(log -> log.hidden = false);
         }
     }
 
@@ -220,6 +238,7 @@ public final class Model {
     private void delete(ModelLog log) {
         log.live().forEach(record -> record.remove(ModelRecord.Removal.DELETED, index));
         log.deletedIndex = index;
+        log.hidden = log.archivedEnd > log.start && version() >= StateVersion.DELETED_LOGS;
         check(replica.describe(log.name).isEmpty(), "a deleted log is gone", () -> log.name);
     }
 
@@ -316,6 +335,7 @@ public final class Model {
                 "offsets never go back",
                 () -> log.name);
         log.end = span.log().endOffset();
+        log.archivedEnd = archive().extents(log.id).endOffset();
         removals.judge(log, command, span.log(), span.compaction().removed());
         long stable = log.stableOffset();
         check(
@@ -337,7 +357,9 @@ public final class Model {
     }
 
     void say(String sentence) {
-        trace.accept(sentence);
+        if (index >= replayedEntries) {
+            trace.accept(sentence);
+        }
     }
 
     /** Returns whether some clock of the cluster may have reached a time when the current entry was written. */

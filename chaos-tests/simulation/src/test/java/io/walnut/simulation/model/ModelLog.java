@@ -28,8 +28,12 @@ public final class ModelLog {
     /** The last entry that changed the settings. */
     public long alteredIndex;
 
+    /** Whether it is deleted, but must stay in backups for {@code tier.delete-delay}. */
+    public boolean hidden;
+
     final Map<Setting, Long> settings = new EnumMap<>(Setting.class);
     long activeMs;
+    long archivedEnd;
     private final Set<Feature> features = EnumSet.noneOf(Feature.class);
     private final Coverage coverage;
 
@@ -49,6 +53,10 @@ public final class ModelLog {
 
     public boolean exists() {
         return deletedIndex == ModelRecord.NEVER;
+    }
+
+    public boolean existsAt(long index) {
+        return createdIndex <= index && index < deletedIndex;
     }
 
     /** Returns 0 if it is not set. */

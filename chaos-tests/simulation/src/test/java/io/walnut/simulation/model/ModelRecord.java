@@ -23,6 +23,9 @@ public final class ModelRecord {
     final long batchOffset;
     final int batchBytes;
 
+    /** When it was appended, or when its transaction ended. */
+    public long decidedIndex;
+
     /** When it fell below the stable offset. */
     public long visibleIndex = NEVER;
 
@@ -40,6 +43,7 @@ public final class ModelRecord {
         this.payload = payload;
         this.appendedMs = batch.timestampMs();
         this.appendedIndex = index;
+        this.decidedIndex = index;
         this.batchOffset = batch.firstOffset();
         this.batchBytes = batchBytes;
     }

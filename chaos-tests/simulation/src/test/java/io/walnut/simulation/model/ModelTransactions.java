@@ -89,6 +89,7 @@ public final class ModelTransactions {
         byProducer.remove(open.producer.producerId());
         for (ModelRecord record : open.records) {
             record.open = false;
+            record.decidedIndex = model.index();
             listeners.getOrDefault(record, _ -> {}).accept(commit);
             record.log.mark(commit ? Feature.COMMIT : Feature.ABORT);
             if (!commit) {

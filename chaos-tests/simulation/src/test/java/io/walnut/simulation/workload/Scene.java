@@ -45,7 +45,7 @@ public final class Scene {
         this.group = group;
         this.scheduler = group.scheduler;
         this.model = group.model;
-        this.firstIndex = model.logs().stream().anyMatch(log -> log.end > 0) ? model.index() : 0;
+        this.firstIndex = model.allLogs().stream().anyMatch(log -> log.end > 0) ? model.index() : 0;
     }
 
     public static <T> T pick(RandomGenerator random, List<T> choices) {
