@@ -47,7 +47,7 @@ final class BatchSender {
     private final String transactionalId;
     private final Map<String, Integer> nextSequences = new HashMap<>();
 
-    /** The logs in which the retry of an old batch may have set the sequence back, as it does in Kafka. */
+    /** The logs in which a late copy of an old batch may have set the sequence back, as it does in Kafka. */
     private final Set<String> repeatedIn = new HashSet<>();
 
     private record SentBatch(List<WrittenRecord> records, ProduceRequest request) {}
@@ -67,6 +67,7 @@ final class BatchSender {
      */
     Errors send(RandomGenerator random, String log, Consumer<ModelRecord> appended) throws Exception {
         boolean mustContinue = scene.model.version() >= StateVersion.ANY_SEQUENCE;
+        boolean begins = !nextSequences.containsKey(log);
         List<SentBatch> pending = new ArrayList<>();
         for (int left = scene.calm ? 2 : 1 + random.nextInt(1 + random.nextInt(5)); left > 0; left--) {
             List<WrittenRecord> records = newRecords(random, log);
@@ -80,6 +81,9 @@ final class BatchSender {
             List<AbstractResponse> responses = brokers.exchange(
                     brokers.leaderFor(attempt),
                     sent.stream().map(SentBatch::request).toList());
+            if (begins && responses.isEmpty()) {
+                repeatedIn.add(log); // with sequence 0, even a copy that is refused makes the producer look new
+            }
             for (int i = 0; i < responses.size(); i++) {
                 var answer = ((ProduceResponse) responses.get(i))
                         .data()
@@ -143,7 +147,7 @@ final class BatchSender {
         }
     }
 
-    private ProduceRequest request(String log, List<WrittenRecord> records, Compression codec) {
+    ProduceRequest request(String log, List<WrittenRecord> records, Compression codec) {
         int sequence = nextSequences.merge(log, records.size(), Integer::sum) - records.size();
         brokers.client.say("sends " + records + " to " + log + " with sequence " + sequence
                 + (codec.equals(Compression.NONE) ? "" : " in " + codec.type()));

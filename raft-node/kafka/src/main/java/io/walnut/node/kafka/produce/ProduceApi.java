@@ -68,7 +68,7 @@ public final class ProduceApi {
         this.service = service;
         this.topics = topics;
         this.errors = new ProduceErrors(service.catalog());
-        this.unknown = new UnknownProducers(service, leadership::isOnlyMember);
+        this.unknown = new UnknownProducers(service, leadership);
     }
 
     public void addTo(Apis apis) {
@@ -205,21 +205,27 @@ public final class ProduceApi {
 
     private CompletableFuture<AppendReceipt> appendInTurn(
             KafkaRequest<ProduceRequest> request, NewBatch batch, long startNanos) {
-        NewBatch.Stamp stamp = batch.producer();
-        if (stamp == null || !stamp.transactional()) {
-            return appendWhenAdmitted(request, batch, startNanos);
-        }
-        try (var _ = guard.enter(
-                request, request.body().transactionalId(), new ProducerEpoch(stamp.producerId(), stamp.epoch()))) {
+        try (var _ = takeTurn(request, batch)) {
             return appendWhenAdmitted(request, batch, startNanos);
         } catch (ServiceException e) {
             return CompletableFuture.failedFuture(e);
         }
     }
 
+    private DelayedRequestGuard.ProducerTurn takeTurn(KafkaRequest<ProduceRequest> request, NewBatch batch)
+            throws ServiceException {
+        NewBatch.Stamp stamp = batch.producer();
+        return stamp == null || !stamp.transactional()
+                ? () -> {}
+                : guard.enter(
+                        request,
+                        request.body().transactionalId(),
+                        new ProducerEpoch(stamp.producerId(), stamp.epoch()));
+    }
+
     /** Waits while a quota or the node is exhausted. After a refusal, later batches of the connection would overtake this one. */
     private CompletableFuture<AppendReceipt> appendWhenAdmitted(
-            KafkaRequest<ProduceRequest> request, NewBatch batch, long startNanos) {
+            KafkaRequest<ProduceRequest> request, NewBatch batch, long startNanos) throws ServiceException {
         if (!request.mayBlock()) {
             return service.appends()
                     .appendIfQuick(request.call(), batch)
@@ -235,6 +241,7 @@ public final class ProduceApi {
             }
             reason = String.valueOf(busy.getMessage());
             service.environment().park(TimeUnit.MILLISECONDS.toNanos(Math.min(SHORTEST_DELAY_MS, busy.retryAfterMs)));
+            takeTurn(request, batch).close(); // another leader may have ended the transaction meanwhile
         }
         return CompletableFuture.failedFuture(ServiceException.of(ServiceException.Code.OVERLOADED, reason));
     }

@@ -6,10 +6,10 @@ import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ProducerOperations;
 import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.cluster.LeadershipView;
 import io.walnut.wal.logs.ProducerPosition;
 import java.time.Duration;
 import java.util.Map;
-import java.util.function.BooleanSupplier;
 import org.apache.kafka.common.message.ProduceResponseData.PartitionProduceResponse;
 import org.apache.kafka.common.protocol.Errors;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 final class UnknownProducers {
     private static final int REMEMBERED = 50_000;
 
-    private record ProducerInLog(String log, long producerId, int epoch) {}
+    private record ProducerInLog(String log, long producerId, int epoch, long term) {}
 
     private record OldestBatch(long sequence, boolean hasFailed) {}
 
@@ -32,9 +32,9 @@ final class UnknownProducers {
     private final Map<ProducerInLog, OldestBatch> oldest;
 
     private final ProducerOperations producers;
-    private final BooleanSupplier isOnlyMember;
+    private final LeadershipView leadership;
 
-    UnknownProducers(NodeService service, BooleanSupplier isOnlyMember) {
+    UnknownProducers(NodeService service, LeadershipView leadership) {
         this.oldest = CacheBuilder.newBuilder()
                 .maximumSize(REMEMBERED)
                 .expireAfterWrite(Duration.ofMinutes(1))
@@ -47,17 +47,22 @@ final class UnknownProducers {
                 .<ProducerInLog, OldestBatch>build()
                 .asMap();
         this.producers = service.producers();
-        this.isOnlyMember = isOnlyMember;
+        this.leadership = leadership;
     }
 
     /** Notes that a batch has arrived, and returns the value for {@link NewBatch.Stamp#anySequence}. */
     boolean mayBeFirst(String log, long producerId, int epoch, long sequence, @Nullable ProducerPosition known) {
         if (known != null) {
             // The log may forget the producer before it gets this batch, and the next batch would then be the first.
-            return sequence == known.nextSequence() && isOnlyMember.getAsBoolean();
+            return sequence == known.nextSequence() && leadership.isOnlyMember();
         }
-        OldestBatch first = note(new ProducerInLog(log, producerId, epoch), sequence, false);
-        return sequence == first.sequence && (first.hasFailed || isOnlyMember.getAsBoolean());
+        OldestBatch first = note(key(log, producerId, epoch), sequence, false);
+        return sequence == first.sequence && (first.hasFailed || leadership.isOnlyMember());
+    }
+
+    /** Another leader may have appended the batches that this node has seen in an earlier term. */
+    private ProducerInLog key(String log, long producerId, int epoch) {
+        return new ProducerInLog(log, producerId, epoch, leadership.isOnlyMember() ? 0 : leadership.term());
     }
 
     /** Returns the producer's oldest batch, with the failures before this call. */
@@ -78,8 +83,7 @@ final class UnknownProducers {
         if (stamp == null || !(failure instanceof ServiceException.Rejected rejected) || !rejected.unknownProducer) {
             return;
         }
-        OldestBatch first =
-                note(new ProducerInLog(batch.log(), stamp.producerId(), stamp.epoch()), stamp.sequence(), true);
+        OldestBatch first = note(key(batch.log(), stamp.producerId(), stamp.epoch()), stamp.sequence(), true);
         if (first.sequence == 0) {
             return; // the producer is new, and this batch is out of order
         }
@@ -98,7 +102,7 @@ final class UnknownProducers {
     void appended(NewBatch batch) {
         NewBatch.Stamp stamp = batch.producer();
         if (stamp != null) {
-            oldest.remove(new ProducerInLog(batch.log(), stamp.producerId(), stamp.epoch()));
+            oldest.remove(key(batch.log(), stamp.producerId(), stamp.epoch()));
         }
     }
 }
