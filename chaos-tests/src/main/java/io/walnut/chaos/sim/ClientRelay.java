@@ -42,6 +42,10 @@ final class ClientRelay implements AutoCloseable {
         return relay.port();
     }
 
+    void disconnect() {
+        relay.disconnect();
+    }
+
     private void pass(Link link, Socket from, Socket to) {
         byte[] piece = new byte[PIECE_BYTES];
         try {

@@ -9,10 +9,15 @@ import io.walnut.chaos.cluster.network.Network;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.net.FreePorts;
+import io.walnut.node.raft.LogView;
+import io.walnut.node.raft.RaftMember;
+import io.walnut.wal.logs.LogInfo;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -20,6 +25,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.apache.ratis.util.ExitUtils;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The seed decides what happens to each message, but not when a node sends one, because nodes use threads and the real clock.
  * Two runs with the same seed are therefore similar, not identical.
  *
- * <p>Nodes can be stopped, but not killed or suspended, because a process cannot do that to some of its threads.
+ * <p>A chaos run can stop these nodes, but not kill or suspend them, because a process cannot do that to some of its threads.
  */
 public final class InProcessCluster implements Cluster, Network, Restarts, DataFiles {
     public static final String KIND = "in-process";
@@ -40,8 +47,8 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
 
     private static final String LOOPBACK = "127.0.0.1";
 
-    /** Ports per node: for clients, for other nodes, for HTTP, and for Kafka clients. */
-    private static final int PORTS = 4;
+    /** Ports per node: for clients, for other nodes, for the console, for Kafka clients, and for records over HTTP. */
+    private static final int PORTS = 5;
 
     private static final Duration POLL = Duration.ofMillis(10);
 
@@ -76,7 +83,12 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
         @Override
         public Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException {
             InProcessCluster cluster = new InProcessCluster(
-                    directory, nodes, seed, Map.of(NodeSettings.HEAP_BATCHES, NodeSettings.heapBatches(seed)), kafka);
+                    directory,
+                    nodes,
+                    seed,
+                    Map.of(NodeSettings.HEAP_BATCHES, NodeSettings.heapBatches(seed)),
+                    kafka,
+                    false);
             cluster.log = new NodeLog(directory.resolve("nodes.log"));
             return cluster;
         }
@@ -86,7 +98,12 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
     private final DelayedExecutor delayed = new DelayedExecutor();
     private final Map<String, ClientRelay> relays = new LinkedHashMap<>();
     private final Map<String, ClientRelay> kafkaRelays = new LinkedHashMap<>();
+    private final Map<String, ClientRelay> restRelays = new LinkedHashMap<>();
     private final Map<String, InProcessNode> members = new LinkedHashMap<>();
+    private final List<AnswerLoss> answerLosses = new CopyOnWriteArrayList<>();
+
+    /** All nodes share it, so that their clocks never disagree. */
+    private final AtomicLong skippedMs = new AtomicLong();
 
     /** Null if the nodes write to the normal log of the process. */
     private @Nullable NodeLog log;
@@ -98,10 +115,10 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
      * @param config additional configuration of every node, with keys such as {@code raft.election-timeout}
      */
     public InProcessCluster(Path directory, int size, long seed, Map<String, String> config) throws IOException {
-        this(directory, size, seed, config, false);
+        this(directory, size, seed, config, false, false);
     }
 
-    private InProcessCluster(Path directory, int size, long seed, Map<String, String> config, boolean kafka)
+    InProcessCluster(Path directory, int size, long seed, Map<String, String> config, boolean kafka, boolean rest)
             throws IOException {
         if (size < 1 || size > MOST_NODES) {
             throw new IllegalArgumentException(
@@ -112,7 +129,7 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
         ExitUtils.disableSystemExit();
         this.net = new SimNet(seed);
         try {
-            addMembers(home, size, config, kafka);
+            addMembers(home, size, config, kafka, rest);
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -130,7 +147,8 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
         return absolute;
     }
 
-    private void addMembers(Path home, int size, Map<String, String> config, boolean kafka) throws IOException {
+    private void addMembers(Path home, int size, Map<String, String> config, boolean kafka, boolean rest)
+            throws IOException {
         List<Integer> ports = FreePorts.onLoopback(PORTS * size);
         List<String> peers = new ArrayList<>();
         for (int i = 0; i < size; i++) {
@@ -158,10 +176,19 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
                 all.put("kafka.address", kafkaEndpoint(id));
                 all.put("kafka.rack", id);
             }
+            if (rest) {
+                restRelays.put(id, new ClientRelay(id, ports.get(first + 4), net));
+                all.put("rest.port", ports.get(first + 4).toString());
+            }
             all.putIfAbsent("wal.segment-size", "16MiB"); // the minimum
             try {
                 members.put(
-                        id, new InProcessNode(NodeConfig.load(null, Map.of(), all), new PeerGate(id, net, delayed)));
+                        id,
+                        new InProcessNode(
+                                NodeConfig.load(null, Map.of(), all),
+                                new PeerGate(id, net, delayed),
+                                this::now,
+                                this::applied));
             } catch (ConfigException e) {
                 throw new IllegalArgumentException(e.getMessage(), e);
             }
@@ -181,7 +208,7 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
                 .toList();
     }
 
-    private String kafkaEndpoint(String id) {
+    String kafkaEndpoint(String id) {
         ClientRelay relay = kafkaRelays.get(id);
         return relay == null ? "" : LOOPBACK + ":" + relay.port();
     }
@@ -191,7 +218,7 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
         return ability.isInstance(this) ? Optional.of(ability.cast(this)) : Optional.empty();
     }
 
-    private InProcessNode member(String id) {
+    InProcessNode member(String id) {
         InProcessNode member = members.get(id);
         if (member == null) {
             throw new IllegalArgumentException("no node '" + id + "'; the nodes are " + members.keySet());
@@ -201,12 +228,61 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
 
     @Override
     public void start(Node node) throws IOException {
+        net.setCrashed(node.id(), false);
         member(node.id()).start();
     }
 
     @Override
     public void stop(Node node) throws IOException {
         member(node.id()).stop();
+    }
+
+    void crash(Node node) throws IOException {
+        net.setCrashed(node.id(), true); // or it could acknowledge what the copy of its files lacks
+        member(node.id()).crash();
+        relaysOf(node.id()).forEach(ClientRelay::disconnect);
+    }
+
+    Optional<URI> restUri(Node node) {
+        return Optional.ofNullable(restRelays.get(node.id()))
+                .map(relay -> URI.create("http://" + LOOPBACK + ":" + relay.port()));
+    }
+
+    private List<ClientRelay> relaysOf(String id) {
+        return Stream.of(relays, kafkaRelays, restRelays)
+                .flatMap(byNode -> Stream.ofNullable(byNode.get(id)))
+                .toList();
+    }
+
+    Instant now() {
+        return Instant.now().plusMillis(skippedMs.get());
+    }
+
+    void skip(Duration time) {
+        skippedMs.addAndGet(time.toMillis());
+    }
+
+    void add(AnswerLoss loss) {
+        answerLosses.removeIf(earlier -> earlier.happened.isDone());
+        answerLosses.add(loss);
+    }
+
+    /** The answer may go through any node, because followers forward requests. */
+    private void applied(LogView leader, LogInfo changed) {
+        for (AnswerLoss loss : answerLosses) {
+            loss.changed(
+                    leader,
+                    changed,
+                    () -> relays.keySet().forEach(id -> relaysOf(id).forEach(ClientRelay::disconnect)));
+        }
+    }
+
+    /** Returns the running members that a node can talk to, including its own. Empty if it does not run. */
+    Map<String, RaftMember> reachedBy(String id) {
+        Map<String, RaftMember> reached = new LinkedHashMap<>();
+        members.forEach((other, node) ->
+                node.raft().filter(_ -> net.connects(id, other)).ifPresent(raft -> reached.put(other, raft)));
+        return reached.containsKey(id) ? reached : Map.of();
     }
 
     /** Returns whether the node was started, and has neither been stopped nor failed since. */
@@ -262,11 +338,11 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
     public void close() throws IOException {
         delayed.close();
         members.values().forEach(InProcessNode::close);
-        for (ClientRelay relay : relays.values()) {
-            relay.close();
-        }
-        for (ClientRelay relay : kafkaRelays.values()) {
-            relay.close();
+        answerLosses.forEach(loss -> loss.happened.cancel(false));
+        for (String id : relays.keySet()) {
+            for (ClientRelay relay : relaysOf(id)) {
+                relay.close();
+            }
         }
         if (log != null) {
             log.close();

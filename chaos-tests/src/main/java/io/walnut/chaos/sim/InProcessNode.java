@@ -4,9 +4,15 @@ import io.walnut.node.Node;
 import io.walnut.node.StartException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.http.Health;
+import io.walnut.node.raft.LogView;
+import io.walnut.node.raft.RaftMember;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,13 +23,18 @@ final class InProcessNode implements AutoCloseable {
 
     private final NodeConfig config;
     private final PeerGate peers;
+    private final BiConsumer<LogView, LogInfo> onApplied;
+    final NodeMachine machine;
 
     private volatile @Nullable Node running;
     private volatile @Nullable Throwable failure;
 
-    InProcessNode(NodeConfig config, PeerGate peers) {
+    /** @param onApplied called while this node leads, by the thread that has applied a change to a log */
+    InProcessNode(NodeConfig config, PeerGate peers, InstantSource clock, BiConsumer<LogView, LogInfo> onApplied) {
         this.config = config;
         this.peers = peers;
+        this.onApplied = onApplied;
+        this.machine = new NodeMachine(clock);
     }
 
     NodeConfig config() {
@@ -40,9 +51,42 @@ final class InProcessNode implements AutoCloseable {
         }
         failure = null;
         try {
-            running = Node.start(config, options -> options.withPeerCalls(List.of(peers)), this::failed);
+            Node node = Node.start(
+                    config, options -> options.withPeerCalls(List.of(peers)).withEnvironment(machine), this::failed);
+            watch(node.member());
+            running = node;
         } catch (StartException e) {
             throw new IOException(e.getMessage(), e);
+        }
+    }
+
+    private void watch(RaftMember member) {
+        LogView logs = member.logs();
+        logs.addListener(new LogStateMachine.Listener() {
+            @Override
+            public void changed(long logId) {
+                if (member.isReadyLeader()) {
+                    logs.pages().index().describe(logId).ifPresent(log -> onApplied.accept(logs, log));
+                }
+            }
+        });
+    }
+
+    /** Returns the member of the Raft group; empty unless the node runs. */
+    Optional<RaftMember> raft() {
+        return Optional.ofNullable(running).map(Node::member);
+    }
+
+    /** Ends a node that is cut off. Its threads cannot be killed, so this closes it, and then undoes what closing has written. */
+    synchronized void crash() throws IOException {
+        if (running != null) {
+            CrashImage image;
+            try {
+                image = CrashImage.of(config.dataDir());
+            } finally {
+                closeNode();
+            }
+            image.restore();
         }
     }
 

@@ -9,22 +9,37 @@ import io.walnut.chaos.cluster.network.Network;
 import io.walnut.chaos.cluster.network.Network.Link;
 import io.walnut.chaos.cluster.network.Network.Trouble;
 import io.walnut.client.Walnut;
+import io.walnut.node.KafkaModule;
+import io.walnut.node.raft.RaftMember;
+import io.walnut.node.raft.transport.FollowerFields;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Clock;
 import java.time.Duration;
+import java.time.InstantSource;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.ServiceLoader;
+import java.util.concurrent.Future;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A cluster for a test: whole nodes in this process, and methods that connect clients and inject faults. The nodes are called
  * {@code n1}, {@code n2} and so on. Thread-safe.
  *
- * <p>Faults add up until {@link #heal}. If the same kind of fault is set twice for a link, the later one counts. The seed decides
+ * <p>Faults of links add up until {@link #heal}. If the same kind of fault is set twice for a link, the later one counts. The seed decides
  * for each message between nodes whether it is delayed, lost or duplicated. Clients use connections, so they see loss as delay,
  * and nothing twice.
  *
@@ -76,10 +91,17 @@ public final class SimCluster implements AutoCloseable {
     }
 
     private static SimCluster stopped(int nodes, long seed, Map<String, String> config) {
+        boolean kafka = !config.containsKey("kafka.port")
+                && ServiceLoader.load(KafkaModule.class, KafkaModule.class.getClassLoader())
+                        .findFirst()
+                        .isPresent();
+        boolean rest = !config.containsKey("rest.port");
         Path directory = temporaryDirectory();
         try {
             return new SimCluster(
-                    seed, directory, new InProcessCluster(directory.resolve("nodes"), nodes, seed, config));
+                    seed,
+                    directory,
+                    new InProcessCluster(directory.resolve("nodes"), nodes, seed, config, kafka, rest));
         } catch (IOException e) {
             remove(directory);
             throw new UncheckedIOException(e);
@@ -125,6 +147,23 @@ public final class SimCluster implements AutoCloseable {
         return node(node).endpoint();
     }
 
+    /** Returns the value of {@code bootstrap.servers} for Kafka's clients. Needs {@code io.walnut:walnut-kafka} on the class path. */
+    public String kafkaBootstrapServers() {
+        List<String> servers = nodes().stream().map(cluster::kafkaEndpoint).toList();
+        if (servers.contains("")) {
+            throw new IllegalStateException(
+                    "the cluster has opened no Kafka ports; put io.walnut:walnut-kafka on the class path, and do not set kafka.port");
+        }
+        return String.join(",", servers);
+    }
+
+    /** Returns where a node serves records over HTTP, such as {@code http://127.0.0.1:40123}. Followers forward changes to the leader. */
+    public URI restUri(String node) {
+        return cluster.restUri(node(node))
+                .orElseThrow(
+                        () -> new IllegalStateException("the cluster has opened no REST ports; do not set rest.port"));
+    }
+
     private Node node(String id) {
         return cluster.nodes().stream()
                 .filter(node -> node.id().equals(id))
@@ -145,17 +184,8 @@ public final class SimCluster implements AutoCloseable {
      * @throws IllegalStateException if there is none within a minute
      */
     public String leader() {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (true) {
-            Optional<Node> leader = Leader.of(cluster);
-            if (leader.isPresent()) {
-                return leader.get().id();
-            }
-            if (System.nanoTime() - deadline > 0) {
-                throw new IllegalStateException("no leader within " + TIMEOUT.toSeconds() + " s");
-            }
-            sleep();
-        }
+        return await("no leader", () -> Leader.of(cluster).filter(cluster::runs))
+                .id();
     }
 
     /** Returns the names of all nodes but the leader; waits until there is one. */
@@ -228,8 +258,20 @@ public final class SimCluster implements AutoCloseable {
         }
     }
 
+    /**
+     * Ends a node like SIGKILL: it hands nothing over and answers no more requests, and its next {@link #start(String)} recovers from the
+     * files as they were while it ran. Does nothing if the node does not run.
+     */
+    public synchronized void crash(String node) {
+        try {
+            cluster.crash(node(node));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
     /** Starts a node with the data that it had, and returns before it is ready. Does nothing if the node runs. */
-    public void start(String node) {
+    public synchronized void start(String node) {
         try {
             cluster.start(node(node));
         } catch (IOException e) {
@@ -251,6 +293,160 @@ public final class SimCluster implements AutoCloseable {
             Thread.currentThread().interrupt();
             throw new IllegalStateException("interrupted", e);
         }
+    }
+
+    /**
+     * Loses the answer to the next append to a log, or to the next end of a Kafka transaction in it. The change is committed, and then
+     * the connections of all clients break, in every protocol. Clients can connect again at once.
+     *
+     * @param log the name of a log, a partitioned log or a Kafka topic, which need not exist yet
+     * @return completes when the answer is lost
+     */
+    public Future<Void> loseNextAnswer(String log) {
+        return loseAnswer(log, null);
+    }
+
+    /** Like {@link #loseNextAnswer(String)}, for the next commit that moves a cursor. */
+    public Future<Void> loseNextAnswer(String log, String cursor) {
+        return loseAnswer(log, cursor);
+    }
+
+    private Future<Void> loseAnswer(String log, @Nullable String cursor) {
+        AnswerLoss loss =
+                new AnswerLoss(await("no leader", this::majority).leader.logs(), log, cursor);
+        cluster.add(loss);
+        return loss.happened;
+    }
+
+    /** Fills the disks of all nodes. From then on, the cluster refuses appends, but serves reads, cursors, trims and deletions. */
+    public void fillDisks() {
+        // The leader comes last, or it would hand over to a follower that still has space.
+        leaderFirst().reversed().forEach(this::fillDisk);
+    }
+
+    /** Frees the disks of all nodes, and returns when the cluster has noticed. */
+    public void freeDisks() {
+        leaderFirst().forEach(this::freeDisk);
+    }
+
+    /** Makes a node find no free space, even after a restart. A leader soon hands over if a majority has space. */
+    public void fillDisk(String node) {
+        setDiskFull(node, true);
+    }
+
+    /** Undoes {@link #fillDisk}. */
+    public void freeDisk(String node) {
+        setDiskFull(node, false);
+    }
+
+    private List<String> leaderFirst() {
+        return Stream.concat(majority().map(Majority::leaderId).stream(), nodes().stream())
+                .distinct()
+                .toList();
+    }
+
+    private synchronized void setDiskFull(String node, boolean full) {
+        InProcessNode member = member(node);
+        member.machine.diskFull = full;
+        awaitTrue(
+                node + " has not measured its disk",
+                () -> member.raft().stream().allMatch(raft -> raft.storageFull().isPresent() == full));
+        runLeaderJobs("the leader has not heard of the disk of " + node, majority -> {
+            FollowerFields heard = majority.leader.followers().get(node);
+            return node.equals(majority.leaderId)
+                    || !majority.members.containsKey(node)
+                    || (heard != null && heard.storageFull() == full);
+        });
+    }
+
+    /** Returns the clock of the nodes: the real time plus what {@link #advanceTime} has skipped. */
+    public Clock clock() {
+        InstantSource source = cluster::now;
+        return source.withZone(ZoneOffset.UTC);
+    }
+
+    /**
+     * Moves the clocks of all nodes forward, without an election or an alarm. On return, retention, times to live, leases, idempotency
+     * windows, the expiry of producers and the timeouts of transactions have taken effect on the leader and the nodes that it reaches.
+     * If stopped nodes or cut links leave no majority, this only moves the clocks.
+     */
+    public synchronized void advanceTime(Duration time) {
+        if (time.isNegative()) {
+            throw new IllegalArgumentException("time can only advance, but the duration is " + time);
+        }
+        cluster.skip(time);
+        long nowMs = cluster.now().toEpochMilli();
+        runLeaderJobs(
+                "the nodes have not agreed on the new time",
+                majority -> majority.members.values().stream()
+                        .allMatch(member -> member.expiryTimeMs().orElse(0L) >= nowMs));
+    }
+
+    /** A ready leader, and the members that it reaches, including itself. */
+    private record Majority(String leaderId, RaftMember leader, Map<String, RaftMember> members) {}
+
+    private Optional<Majority> majority() {
+        return nodes().stream()
+                .filter(this::reachesMajority)
+                .flatMap(node -> member(node)
+                        .raft()
+                        .filter(RaftMember::isReadyLeader)
+                        .map(leader -> new Majority(node, leader, cluster.reachedBy(node)))
+                        .stream())
+                .max(Comparator.comparingLong(majority -> majority.leader.term()));
+    }
+
+    private boolean reachesMajority(String node) {
+        return cluster.reachedBy(node).size() > nodes().size() / 2;
+    }
+
+    /** Waits for a condition, and then runs the leader's periodic jobs, so that a test need not wait for their turn. */
+    private void runLeaderJobs(String problem, Predicate<Majority> condition) {
+        if (nodes().stream().anyMatch(this::reachesMajority)) {
+            awaitTrue(
+                    problem,
+                    () -> majority().filter(condition).map(this::runJobs).orElse(false));
+        }
+    }
+
+    /** Returns false if the leader has changed meanwhile. */
+    private boolean runJobs(Majority majority) {
+        RaftMember leader = majority.leader;
+        long term = leader.term();
+        Future<?> jobs = member(majority.leaderId).machine.runJobs();
+        awaitTrue("the leader's jobs have not ended", () -> jobs.isDone() || !leader.isReadyLeader());
+        Future<Long> committed = leader.readBarrier();
+        awaitTrue("the leader has not been confirmed", committed::isDone);
+        if (committed.state() != Future.State.SUCCESS) {
+            return false;
+        }
+        awaitTrue(
+                "the followers have not caught up",
+                () -> cluster.reachedBy(majority.leaderId).values().stream()
+                        .allMatch(member -> member.appliedIndex() >= committed.resultNow()));
+        return leader.isReadyLeader() && leader.term() == term;
+    }
+
+    private static void awaitTrue(String problem, BooleanSupplier condition) {
+        var _ = await(problem, () -> Optional.of(condition).filter(BooleanSupplier::getAsBoolean));
+    }
+
+    private static <T> T await(String problem, Supplier<Optional<T>> look) {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (true) {
+            Optional<T> found = look.get();
+            if (found.isPresent()) {
+                return found.get();
+            }
+            if (System.nanoTime() - deadline > 0) {
+                throw new IllegalStateException(problem + " within " + TIMEOUT.toSeconds() + " s");
+            }
+            sleep();
+        }
+    }
+
+    InProcessNode member(String node) {
+        return cluster.member(node);
     }
 
     private static void sleep() {

@@ -5,10 +5,12 @@ import io.walnut.chaos.cluster.network.Network.Trouble;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.SplittableRandom;
 
 /**
@@ -22,6 +24,7 @@ final class SimNet {
     private final long seed;
     private final Map<Link, SplittableRandom> randoms = new HashMap<>();
     private final Map<String, Map<Link, Trouble>> troubles = new LinkedHashMap<>();
+    private final Set<String> crashed = new HashSet<>();
 
     SimNet(long seed) {
         this.seed = seed;
@@ -49,6 +52,22 @@ final class SimNet {
         troubles.clear();
     }
 
+    /** While a node counts as crashed, all its links are cut, even after {@link #heal}. */
+    synchronized void setCrashed(String node, boolean isCrashed) {
+        if (isCrashed) {
+            crashed.add(node);
+        } else {
+            crashed.remove(node);
+        }
+    }
+
+    /** Returns whether neither direction between two nodes is cut. */
+    synchronized boolean connects(String one, String other) {
+        return troubles.values().stream()
+                .noneMatch(of -> of.get(new Link(one, other)) instanceof Trouble.Cut
+                        || of.get(new Link(other, one)) instanceof Trouble.Cut);
+    }
+
     /** Returns the delay of each copy of the link's next message; an empty list if the message is lost. */
     synchronized List<Duration> next(Link link) {
         SplittableRandom random = randoms.computeIfAbsent(link, this::randomOf).split();
@@ -59,7 +78,7 @@ final class SimNet {
                 copies = after(trouble, copies, random);
             }
         }
-        return copies;
+        return crashed.contains(link.from()) || crashed.contains(link.to()) ? List.of() : copies;
     }
 
     private static List<Duration> after(Trouble trouble, List<Duration> copies, SplittableRandom random) {

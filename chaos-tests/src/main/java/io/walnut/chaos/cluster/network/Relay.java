@@ -72,10 +72,15 @@ public final class Relay implements Closeable {
         }
     }
 
+    /** Closes the current connections, but accepts new ones. */
+    public void disconnect() {
+        end(open.toArray(new Socket[0]));
+    }
+
     /** Stops listening and closes all connections. */
     @Override
     public void close() throws IOException {
         server.close();
-        end(open.toArray(new Socket[0]));
+        disconnect();
     }
 }

@@ -1,0 +1,50 @@
+package io.walnut.chaos.sim;
+
+import io.walnut.node.raft.LogView;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.state.CursorState;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Waits for the next change of a log or cursor, and then breaks the connections of the clients. That happens in the thread that applies
+ * the change at the leader: after the commit, and before any protocol can answer. Thread-safe.
+ */
+final class AnswerLoss {
+    final CompletableFuture<Void> happened = new CompletableFuture<>();
+
+    private final Pattern names;
+    private final @Nullable String cursor;
+    private final Map<Long, Long> before = new HashMap<>();
+
+    /** @param cursor null to wait for records */
+    AnswerLoss(LogView leader, String name, @Nullable String cursor) {
+        this.names = Pattern.compile(Pattern.quote(name) + "(/[0-9]+)?");
+        this.cursor = cursor;
+        leader.list(name, "", leader.size() + 1).forEach(log -> before.put(log.id(), progress(leader, log)));
+    }
+
+    synchronized void changed(LogView leader, LogInfo log, Runnable disconnect) {
+        if (!happened.isDone()
+                && names.matcher(log.name()).matches()
+                && progress(leader, log) != before.getOrDefault(log.id(), 0L)) {
+            disconnect.run();
+            happened.complete(null);
+        }
+    }
+
+    private long progress(LogView logs, LogInfo log) {
+        if (cursor != null) {
+            CursorState state = logs.cursors(log.name()).get(cursor);
+            return state == null ? 0 : Math.max(0, state.offset());
+        }
+        // The end of a transaction raises only the stable offset.
+        return log.endOffset()
+                + Math.min(
+                        log.endOffset(),
+                        logs.pages().index().stableOffset(log.id()).orElse(Long.MAX_VALUE));
+    }
+}
