@@ -50,16 +50,33 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule onlyTheGrpcAdapterTouchesGrpc = noClasses()
             .that()
-            .resideOutsideOfPackage("io.walnut.node.grpc..")
+            .resideOutsideOfPackages("io.walnut.node.grpc..", "io.walnut.node.status")
             .should()
             .dependOnClassesThat(resideInAnyPackage("io.grpc..", "io.walnut.protocol..")
                     .and(resideOutsideOfPackage("..io.netty..")));
+
+    @ArchTest
+    static final ArchRule protocolsDoNotKnowEachOther =
+            slices().matching("io.walnut.node.(grpc|http|rest)..").should().notDependOnEachOther();
+
+    @ArchTest
+    static final ArchRule whatProtocolsShareKnowsNoneOfThem = noClasses()
+            .that()
+            .resideInAnyPackage("io.walnut.node.web", "io.walnut.node.status")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("io.walnut.node.grpc..", "io.walnut.node.http..", "io.walnut.node.rest..", "io.grpc..");
 
     /** The services for operators, in {@code grpc.admin}, may call the Raft group. */
     @ArchTest
     static final ArchRule protocolsDoNotReachPastTheServiceLayer = noClasses()
             .that()
-            .resideInAnyPackage("io.walnut.node.grpc", "io.walnut.node.http..", "io.walnut.node.rest..")
+            .resideInAnyPackage(
+                    "io.walnut.node.grpc",
+                    "io.walnut.node.http..",
+                    "io.walnut.node.rest..",
+                    "io.walnut.node.web",
+                    "io.walnut.node.status")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage(

@@ -2,6 +2,7 @@ package io.walnut.node.grpc;
 
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.status.StatusMessages;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.StatusRequest;
 import io.walnut.protocol.v1.StatusResponse;

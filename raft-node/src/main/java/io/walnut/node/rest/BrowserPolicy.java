@@ -1,11 +1,11 @@
 package io.walnut.node.rest;
 
-import static io.walnut.node.rest.wire.ProblemException.quoted;
+import static io.walnut.node.web.RequestText.quoted;
 
-import io.walnut.node.http.api.Origins;
 import io.walnut.node.rest.wire.ProblemException;
 import io.walnut.node.rest.wire.RestExchange;
 import io.walnut.node.rest.wire.RestResponse;
+import io.walnut.node.web.Origins;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package io.walnut.node.rest;
 
 import static io.walnut.node.rest.wire.ProblemException.invalid;
-import static io.walnut.node.rest.wire.ProblemException.quoted;
+import static io.walnut.node.web.RequestText.quoted;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonGenerator;

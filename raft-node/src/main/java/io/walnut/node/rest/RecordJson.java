@@ -4,14 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.walnut.node.service.ServiceException;
+import io.walnut.node.web.RecordFields;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.Header;
-import io.walnut.wal.record.MalformedRecordException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -30,23 +29,13 @@ final class RecordJson {
 
     static void write(JsonGenerator json, BatchView record, long offset, long timestampMs) throws IOException {
         json.writeStartObject();
-        json.writeNumberField("offset", offset);
-        json.writeStringField("timestamp", Instant.ofEpochMilli(timestampMs).toString());
-        ByteBuffer key = record.key();
-        if (key != null) {
-            writeBytes(json, "key", copy(key));
-        }
-        writeBytes(json, "value", copy(record.value()));
-        if (record.deletes()) {
-            json.writeBooleanField("delete", true);
-        }
-        long timeMs = record.timeMs(BatchWriter.BATCH_TIME);
-        if (timeMs != BatchWriter.BATCH_TIME) {
-            json.writeStringField("time", Instant.ofEpochMilli(timeMs).toString());
-        }
-        if (record.timeToLiveMs() != BatchWriter.FOR_EVER) {
-            json.writeNumberField("ttl_ms", record.timeToLiveMs());
-        }
+        RecordFields.write(
+                json,
+                record,
+                offset,
+                timestampMs,
+                BatchWriter.BATCH_TIME,
+                (out, name, bytes) -> writeBytes(out, name, copy(bytes)));
         if (record.headerCount() > 0) {
             writeHeaders(json, record);
         }
@@ -84,11 +73,6 @@ final class RecordJson {
 
     /** Moves to the next record of a batch, which would have this offset. */
     static boolean next(BatchView record, long offset) throws ServiceException {
-        try {
-            return record.next();
-        } catch (MalformedRecordException e) {
-            throw ServiceException.refused(
-                    "the record at offset " + offset + " has an encoding that only clients decode; use 'walnut read'");
-        }
+        return RecordFields.next(record, offset, ServiceException::refused);
     }
 }

@@ -1,9 +1,9 @@
 package io.walnut.node.rest;
 
 import static io.walnut.node.rest.wire.ProblemException.invalid;
-import static io.walnut.node.rest.wire.ProblemException.quoted;
 
 import io.walnut.node.rest.wire.ProblemException;
+import io.walnut.node.web.RequestText;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.Map;
@@ -18,11 +18,9 @@ record RequestTarget(String path, Map<String, String> parameters) {
     static RequestTarget parse(String target) throws ProblemException {
         String[] parts = AUTHORITY.matcher(target).replaceFirst("").split("\\?", 2);
         Map<String, String> parameters = new HashMap<>();
-        for (String pair : (parts.length == 2 ? parts[1] : "").replace('+', ' ').split("&", -1)) {
-            String[] sides = pair.split("=", 2);
-            if (!pair.isEmpty()
-                    && parameters.put(decode(sides[0]), sides.length == 2 ? decode(sides[1]) : "") != null) {
-                throw invalid("found the parameter " + quoted(sides[0]) + " twice, expected it once");
+        for (RequestText.QueryPair pair : RequestText.pairs(parts.length == 2 ? parts[1].replace('+', ' ') : "")) {
+            if (parameters.put(decode(pair.name()), decode(pair.value())) != null) {
+                throw invalid(RequestText.repeated(pair.name()));
             }
         }
         return new RequestTarget(decode(parts[0]), Map.copyOf(parameters));

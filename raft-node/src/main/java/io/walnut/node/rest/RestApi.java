@@ -1,10 +1,9 @@
 package io.walnut.node.rest;
 
 import static io.walnut.node.rest.wire.ProblemException.invalid;
-import static io.walnut.node.rest.wire.ProblemException.quoted;
+import static io.walnut.node.web.RequestText.quoted;
 
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.http.api.Origins;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.rest.wire.ProblemException;
 import io.walnut.node.rest.wire.RestExchange;
@@ -18,6 +17,7 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.cluster.ClusterOperations;
 import io.walnut.node.service.cluster.ForwardedCalls;
 import io.walnut.node.task.Environment;
+import io.walnut.node.web.Origins;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

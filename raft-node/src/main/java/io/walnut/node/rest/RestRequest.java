@@ -1,12 +1,13 @@
 package io.walnut.node.rest;
 
 import static io.walnut.node.rest.wire.ProblemException.invalid;
-import static io.walnut.node.rest.wire.ProblemException.quoted;
+import static io.walnut.node.web.RequestText.quoted;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.walnut.node.rest.wire.ProblemException;
 import io.walnut.node.rest.wire.RestExchange;
 import io.walnut.node.service.Consistency;
+import io.walnut.node.web.RequestText;
 import io.walnut.wal.logs.LogName;
 import java.util.HashMap;
 import java.util.List;
@@ -54,8 +55,7 @@ record RestRequest(RestRoute route, String log, Map<String, String> arguments) {
     }
 
     static ProblemException unknown(String kind, String name, List<String> known) {
-        return invalid("found the " + kind + " " + quoted(name) + ", expected "
-                + (known.isEmpty() ? "none" : "one of " + String.join(", ", known)));
+        return invalid(RequestText.unknown(kind, name, known));
     }
 
     boolean has(String name) {
@@ -87,15 +87,9 @@ record RestRequest(RestRoute route, String log, Map<String, String> arguments) {
     }
 
     static long parseNumber(String name, String text, long min, long max) throws ProblemException {
-        try {
-            long value = Long.parseLong(text);
-            if (value >= min && value <= max) {
-                return value;
-            }
-        } catch (NumberFormatException e) {
-            // Reported below.
-        }
-        throw invalid(name + " is " + quoted(text) + "; expected a whole number from " + min + " to " + max);
+        return RequestText.number(text, min, max)
+                .orElseThrow(() ->
+                        invalid(name + " is " + quoted(text) + "; expected a whole number from " + min + " to " + max));
     }
 
     Consistency consistency() throws ProblemException {

@@ -1,6 +1,6 @@
 package io.walnut.node.http.api;
 
-import static io.walnut.node.http.api.ApiException.quoted;
+import static io.walnut.node.web.RequestText.quoted;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -17,11 +17,13 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
 import io.walnut.node.service.cluster.ClusterOperations;
 import io.walnut.node.task.Environment;
+import io.walnut.node.web.Origins;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -81,7 +83,10 @@ public final class Api {
     public Response answer(Request request) {
         String[] target = request.target().split("\\?", 2);
         try {
-            origins.check(request.header("Host"), request.header("Sec-Fetch-Site"));
+            Optional<String> foreign = origins.problem(request.header("Host"), request.header("Sec-Fetch-Site"));
+            if (foreign.isPresent()) {
+                return error(Code.FOREIGN_ORIGIN, foreign.get());
+            }
             Entry entry = find(request.method(), target[0]);
             Route route = entry.route();
             Query query = Query.parse(target.length == 2 ? target[1] : "", route.parameters());

@@ -1,13 +1,11 @@
 package io.walnut.node.http.api;
 
 import io.walnut.node.service.ServiceException;
-import io.walnut.text.Printable;
 import java.util.Locale;
 
 /** Ends a request with an error. The message says what was found, what was expected and what to do. */
 final class ApiException extends Exception {
     private static final long serialVersionUID = 1L;
-    private static final int MOST_QUOTED_CHARS = 64;
 
     /** The kinds of errors. Their names are part of the API. */
     enum Code {
@@ -61,12 +59,5 @@ final class ApiException extends Exception {
 
     static ApiException invalid(String message) {
         return new ApiException(Code.INVALID_ARGUMENT, message);
-    }
-
-    /** Returns a caller's text for a message. */
-    static String quoted(String text) {
-        return "'"
-                + Printable.of(text.length() > MOST_QUOTED_CHARS ? text.substring(0, MOST_QUOTED_CHARS) + "..." : text)
-                + "'";
     }
 }

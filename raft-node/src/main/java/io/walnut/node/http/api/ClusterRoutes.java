@@ -1,6 +1,6 @@
 package io.walnut.node.http.api;
 
-import static io.walnut.node.http.api.ApiException.quoted;
+import static io.walnut.node.web.RequestText.quoted;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;

@@ -15,6 +15,7 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -103,7 +104,7 @@ record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag) {
         markIfStale(answer);
     }
 
-    private void records(Call call, ObjectNode answer) throws ApiException, ServiceException {
+    private void records(Call call, ObjectNode answer) throws ApiException, ServiceException, IOException {
         Query query = call.query();
         String name = query.log();
         long wanted = query.number("from", 0, Long.MAX_VALUE, 0);
@@ -124,7 +125,8 @@ record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag) {
     }
 
     /** Returns the offset at which to continue. */
-    private long read(Call call, LogInfo log, long from, RecordList records) throws ApiException, ServiceException {
+    private long read(Call call, LogInfo log, long from, RecordList records)
+            throws ApiException, ServiceException, IOException {
         List<Runnable> borrowed = new ArrayList<>();
         try {
             RecordPage page = reads.fetch(call.context(), log, from, records.limit(), MOST_READ_BYTES, borrowed::add);

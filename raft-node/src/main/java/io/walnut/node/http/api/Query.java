@@ -1,8 +1,9 @@
 package io.walnut.node.http.api;
 
 import static io.walnut.node.http.api.ApiException.invalid;
-import static io.walnut.node.http.api.ApiException.quoted;
+import static io.walnut.node.web.RequestText.quoted;
 
+import io.walnut.node.web.RequestText;
 import io.walnut.wal.logs.LogName;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
@@ -16,18 +17,13 @@ record Query(Map<String, String> values) {
     /** Refuses unknown and repeated parameters, so that a misspelt one does not go unnoticed. */
     static Query parse(String text, List<String> known) throws ApiException {
         Map<String, String> values = new HashMap<>();
-        for (String pair : text.split("&", -1)) {
-            if (pair.isEmpty()) {
-                continue;
-            }
-            String[] parts = pair.split("=", 2);
-            String name = decode(parts[0]);
+        for (RequestText.QueryPair pair : RequestText.pairs(text)) {
+            String name = decode(pair.name());
             if (!known.contains(name)) {
-                throw invalid("found the parameter " + quoted(name) + ", expected "
-                        + (known.isEmpty() ? "none" : "one of " + String.join(", ", known)));
+                throw invalid(RequestText.unknown("parameter", name, known));
             }
-            if (values.put(name, parts.length == 2 ? decode(parts[1]) : "") != null) {
-                throw invalid("found the parameter " + quoted(name) + " twice, expected it once");
+            if (values.put(name, decode(pair.value())) != null) {
+                throw invalid(RequestText.repeated(name));
             }
         }
         return new Query(values);
@@ -63,15 +59,8 @@ record Query(Map<String, String> values) {
         if (text == null) {
             return ifMissing;
         }
-        String problem = name + " is " + quoted(text) + "; expected a number from " + min + " to " + max;
-        try {
-            long value = Long.parseLong(text);
-            if (value < min || value > max) {
-                throw invalid(problem);
-            }
-            return value;
-        } catch (NumberFormatException e) {
-            throw invalid(problem);
-        }
+        return RequestText.number(text, min, max)
+                .orElseThrow(
+                        () -> invalid(name + " is " + quoted(text) + "; expected a number from " + min + " to " + max));
     }
 }

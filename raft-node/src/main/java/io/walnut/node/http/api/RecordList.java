@@ -1,16 +1,21 @@
 package io.walnut.node.http.api;
 
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.util.RawValue;
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.web.RecordFields;
 import io.walnut.wal.record.BatchView;
-import io.walnut.wal.record.BatchWriter;
-import io.walnut.wal.record.MalformedRecordException;
+import java.io.IOException;
+import java.io.StringWriter;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.StandardCharsets;
-import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Base64;
+import java.util.List;
+import java.util.Map;
 
 /**
  * Writes records as JSON, with the fields of {@code walnut read --output json}. Long fields are cut, and the list ends early
@@ -27,6 +32,8 @@ final class RecordList {
     /** Counted for each header, so that empty ones are not free. */
     private static final int HEADER_OVERHEAD_BYTES = 16;
 
+    private static final JsonFactory JSON = new JsonFactory();
+
     private final ArrayNode records;
     private final int limit;
     private int bytes;
@@ -41,7 +48,7 @@ final class RecordList {
     }
 
     /** Adds the records of a page from an offset on, and returns the offset of the first one that it has left out. */
-    long add(RecordPage page, long from) throws ApiException {
+    long add(RecordPage page, long from) throws ApiException, IOException {
         BatchView record = new BatchView();
         for (RecordPage.Run run : page.runs()) {
             record.over(run.bytes());
@@ -58,47 +65,49 @@ final class RecordList {
     }
 
     private static boolean next(BatchView record, long offset) throws ApiException {
-        try {
-            return record.next();
-        } catch (MalformedRecordException e) {
-            throw new ApiException(
-                    ApiException.Code.UNAVAILABLE,
-                    "the record at offset " + offset + " has an encoding that only clients decode; use 'walnut read'");
-        }
+        return RecordFields.next(record, offset, message -> new ApiException(ApiException.Code.UNAVAILABLE, message));
     }
 
-    private void add(BatchView record, long offset, long timestampMs) {
-        ObjectNode json = records.addObject()
-                .put("offset", offset)
-                .put("timestamp", Instant.ofEpochMilli(timestampMs).toString());
-        ByteBuffer key = record.key();
-        if (key != null) {
-            put(json, "key", key, MOST_SHORT_BYTES);
+    private void add(BatchView record, long offset, long timestampMs) throws IOException {
+        StringWriter text = new StringWriter();
+        try (JsonGenerator json = JSON.createGenerator(text)) {
+            json.writeStartObject();
+            RecordFields.write(
+                    json,
+                    record,
+                    offset,
+                    timestampMs,
+                    timestampMs,
+                    (out, name, field) ->
+                            put(out, name, field, name.equals("key") ? MOST_SHORT_BYTES : MOST_VALUE_BYTES));
+            if (record.headerCount() > 0) {
+                putHeaders(json, record);
+            }
+            json.writeEndObject();
         }
-        put(json, "value", record.value(), MOST_VALUE_BYTES);
-        if (record.deletes()) {
-            json.put("delete", true);
-        }
-        if (record.timeMs(timestampMs) != timestampMs) {
-            json.put("time", Instant.ofEpochMilli(record.timeMs(timestampMs)).toString());
-        }
-        if (record.timeToLiveMs() != BatchWriter.FOR_EVER) {
-            json.put("ttl_ms", record.timeToLiveMs());
-        }
-        if (record.headerCount() > 0) {
-            ArrayNode headers = json.put("header_count", record.headerCount()).putArray("headers");
-            record.eachHeader((name, value) -> {
-                if (headers.size() < MOST_HEADERS) {
-                    ObjectNode header = headers.addObject();
-                    put(header, "name", StandardCharsets.UTF_8.encode(name), MOST_SHORT_BYTES);
-                    put(header, "value", value, MOST_SHORT_BYTES);
-                    bytes += HEADER_OVERHEAD_BYTES;
-                }
-            });
-        }
+        records.addRawValue(new RawValue(text.toString()));
     }
 
-    private void put(ObjectNode json, String name, ByteBuffer whole, int most) {
+    private void putHeaders(JsonGenerator json, BatchView record) throws IOException {
+        List<Map.Entry<String, ByteBuffer>> shown = new ArrayList<>();
+        record.eachHeader((name, value) -> {
+            if (shown.size() < MOST_HEADERS) {
+                shown.add(Map.entry(name, value.duplicate()));
+            }
+        });
+        json.writeNumberField("header_count", record.headerCount());
+        json.writeArrayFieldStart("headers");
+        for (Map.Entry<String, ByteBuffer> header : shown) {
+            json.writeStartObject();
+            put(json, "name", StandardCharsets.UTF_8.encode(header.getKey()), MOST_SHORT_BYTES);
+            put(json, "value", header.getValue(), MOST_SHORT_BYTES);
+            json.writeEndObject();
+            bytes += HEADER_OVERHEAD_BYTES;
+        }
+        json.writeEndArray();
+    }
+
+    private void put(JsonGenerator json, String name, ByteBuffer whole, int most) throws IOException {
         boolean cut = whole.remaining() > most;
         byte[] shown = new byte[Math.min(most, whole.remaining())];
         whole.get(whole.position(), shown);
@@ -109,12 +118,12 @@ final class RecordList {
                 .newDecoder()
                 .decode(ByteBuffer.wrap(shown), text, !cut)
                 .isError()) {
-            json.put(name + "_base64", Base64.getEncoder().encodeToString(shown));
+            json.writeStringField(name + "_base64", Base64.getEncoder().encodeToString(shown));
         } else {
-            json.put(name, text.flip().toString());
+            json.writeStringField(name, text.flip().toString());
         }
         if (cut) {
-            json.put(name + "_bytes", whole.remaining());
+            json.writeNumberField(name + "_bytes", whole.remaining());
         }
     }
 }

@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpResponseStatus;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
-import io.walnut.text.Printable;
 import java.util.Locale;
 
 /** Ends a request with an error in the format of RFC 9457. */
@@ -14,7 +13,6 @@ public final class ProblemException extends Exception {
     public static final int UNAVAILABLE = 503;
 
     private static final long serialVersionUID = 1L;
-    private static final int MAX_QUOTED_CHARS = 64;
 
     /** The errors that the service layer does not have. Their names are part of the API. */
     public enum Kind {
@@ -123,11 +121,5 @@ public final class ProblemException extends Exception {
                     Long.toString(Math.ceilDiv(json.path("retry_after_ms").asLong(1), 1000)));
         }
         return status == 401 ? response.with("www-authenticate", "Bearer") : response;
-    }
-
-    /** Returns a caller's text for a message. */
-    public static String quoted(String text) {
-        return "'" + Printable.of(text.length() > MAX_QUOTED_CHARS ? text.substring(0, MAX_QUOTED_CHARS) + "..." : text)
-                + "'";
     }
 }

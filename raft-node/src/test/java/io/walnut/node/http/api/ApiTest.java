@@ -8,6 +8,7 @@ import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
 import io.walnut.node.security.Principal;
+import io.walnut.node.web.Origins;
 import java.net.URLEncoder;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
-package io.walnut.node.http.api;
+package io.walnut.node.web;
 
-import static io.walnut.node.http.api.ApiException.quoted;
+import static io.walnut.node.web.RequestText.quoted;
 
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.service.cluster.ClusterOperations;
@@ -38,17 +38,13 @@ public record Origins(boolean usesTls, Predicate<String> known) {
                 .anyMatch(address -> address.regionMatches(true, 0, host + ":", 0, host.length() + 1));
     }
 
-    /** Each parameter is the header of that name. Browsers always send {@code Host}. */
-    void check(@Nullable String host, @Nullable String secFetchSite) throws ApiException {
+    /** Returns why a request with these headers cannot be from the node's own page or a program. Browsers always send {@code Host}. */
+    public Optional<String> problem(@Nullable String host, @Nullable String secFetchSite) {
         if (secFetchSite != null && !secFetchSite.equals("same-origin") && !secFetchSite.equals("none")) {
-            throw new ApiException(
-                    ApiException.Code.FOREIGN_ORIGIN,
+            return Optional.of(
                     "the request comes from a page of another site; expected this node's own console, or a program");
         }
-        Optional<String> problem = hostProblem(host);
-        if (problem.isPresent()) {
-            throw new ApiException(ApiException.Code.FOREIGN_ORIGIN, problem.get());
-        }
+        return hostProblem(host);
     }
 
     /** Returns why a request with this {@code Host} header must be refused. */

@@ -1,4 +1,4 @@
-package io.walnut.node.grpc;
+package io.walnut.node.status;
 
 import io.walnut.client.ClusterStatus;
 import io.walnut.node.service.NodeStatus;
@@ -10,7 +10,7 @@ import java.util.function.Predicate;
 public final class StatusMessages {
     private StatusMessages() {}
 
-    static StatusResponse response(NodeStatus status) {
+    public static StatusResponse response(NodeStatus status) {
         StatusResponse.Builder response = StatusResponse.newBuilder()
                 .setClusterId(status.clusterId())
                 .setNodeId(status.nodeId())
