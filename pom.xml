@@ -879,13 +879,6 @@
       </build>
     </profile>
     <profile>
-      <!-- Other logs measured beside the engine: docs/reference/performance.md -->
-      <id>peers</id>
-      <modules>
-        <module>wal-engine/peers</module>
-      </modules>
-    </profile>
-    <profile>
       <id>slow</id>
       <properties>
         <includedTestTags>slow</includedTestTags>

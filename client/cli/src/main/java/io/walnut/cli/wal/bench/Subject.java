@@ -4,10 +4,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 
-/**
- * A kind of log that can be measured. Besides this log, the benchmark program measures the implementations of this interface
- * that it finds on the class path as services.
- */
+/** A kind of log that can be measured. Tests of the benchmark supply their own. */
 public interface Subject {
 
     /** Returns the name that is used in the results and for {@code --subjects}, such as {@code walnut}. */

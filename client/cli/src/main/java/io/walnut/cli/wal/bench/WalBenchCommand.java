@@ -11,10 +11,8 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.ServiceLoader;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -83,7 +81,7 @@ public final class WalBenchCommand implements Callable<Integer>, PrintingCommand
             names = "--subjects",
             paramLabel = "NAME",
             split = ",",
-            description = "Implementations to measure, of those on the class path (default: all).")
+            description = "Variants to measure: walnut (the default), walnut-portable, walnut-io_uring.")
     List<String> subjects = List.of();
 
     @Option(
@@ -164,18 +162,16 @@ public final class WalBenchCommand implements Callable<Integer>, PrintingCommand
     }
 
     private List<Subject> chosen() {
-        List<Subject> known = new ArrayList<>();
-        known.add(new WalSubject("walnut", WalOptions.defaults()));
-        ServiceLoader.load(Subject.class).forEach(known::add);
-        int others = known.size();
-        known.add(new WalSubject("walnut-portable", WalOptions.defaults().withBackend(Backend.PORTABLE)));
-        known.add(new WalSubject("walnut-io_uring", WalOptions.defaults().withBackend(Backend.IO_URING)));
+        List<Subject> known = List.of(
+                new WalSubject("walnut", WalOptions.defaults()),
+                new WalSubject("walnut-portable", WalOptions.defaults().withBackend(Backend.PORTABLE)),
+                new WalSubject("walnut-io_uring", WalOptions.defaults().withBackend(Backend.IO_URING)));
         List<String> names = known.stream().map(Subject::name).toList();
         for (String name : subjects) {
             require("--subjects", name, names);
         }
         return subjects.isEmpty()
-                ? known.subList(0, others) // without the variants of walnut, which differ only in their backend
+                ? List.of(known.getFirst())
                 : known.stream()
                         .filter(subject -> subjects.contains(subject.name()))
                         .toList();
