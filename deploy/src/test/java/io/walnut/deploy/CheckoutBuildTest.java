@@ -25,16 +25,12 @@ class CheckoutBuildTest {
     @BeforeEach
     void createCheckout() throws IOException {
         FakeCheckout.create(root);
-        greeting("one", "a");
+        greeting("one");
         write("client/cli/src/main/java/io/walnut/node/Main.java", """
                 package io.walnut.node;
                 class Main {
-                    public static void main(String[] args) { System.out.print(p.Greeting.text() + p.Greeting.Inner.CONSTANT); }
+                    public static void main(String[] args) { System.out.print(p.Greeting.text()); }
                 }
-                """);
-        write("deploy/src/main/java/ShareDirectory.java", """
-                package io.walnut.deploy.share;
-                class ShareDirectory { public static void main(String[] args) {} }
                 """);
         Shell.install(root.resolve("tools/mvn"), """
                 set -e
@@ -54,14 +50,13 @@ class CheckoutBuildTest {
         Files.writeString(root.resolve(file), text);
     }
 
-    private void greeting(String text, String constant) throws IOException {
+    private void greeting(String text) throws IOException {
         write(GREETING, """
                 package p;
                 public class Greeting {
                     public static String text() { return "%s"; }
-                    public interface Inner { String CONSTANT = "%s"; }
                 }
-                """.formatted(text, constant));
+                """.formatted(text));
     }
 
     private Shell.Ended run(String line) throws Exception {
@@ -86,8 +81,8 @@ class CheckoutBuildTest {
     }
 
     @Test
-    void mavenRunsOnlyForAChangeThatOtherClassesCanSee() throws Exception {
-        assertRuns("onea", 1);
+    void mavenRunsOnlyAfterAChange() throws Exception {
+        assertRuns("one", 1);
         assertThat(run("./walnut").err()).doesNotContain("walnut:");
 
         write(GREETING, "not Java");
@@ -95,23 +90,20 @@ class CheckoutBuildTest {
         assertThat(broken.exitCode()).isEqualTo(2);
         assertThat(broken.err()).contains("Greeting.java:1");
 
-        greeting("two", "a");
-        assertRuns("twoa", 1);
-
-        greeting("two", "b");
-        assertRuns("twob", 2);
+        greeting("two");
+        assertRuns("two", 3);
     }
 
     @Test
     void aDeletedSourceAndADistributionOfAnotherVersionAreRemoved() throws Exception {
         write("client/src/main/java/p/Unused.java", "package p; class Unused {}");
-        assertRuns("onea", 1);
+        assertRuns("one", 1);
 
         Files.delete(root.resolve("client/src/main/java/p/Unused.java"));
-        assertRuns("onea", 2);
+        assertRuns("one", 2);
 
         Shell.install(root.resolve("deploy/target/walnut-0/bin/walnut"), "echo old");
-        assertRuns("onea", 3);
+        assertRuns("one", 3);
         assertThat(root.resolve("deploy/target/walnut-0")).doesNotExist();
     }
 
@@ -121,7 +113,7 @@ class CheckoutBuildTest {
 
         assertThat(run(lockOfAnEndedProcess + "./walnut & ./walnut & ./walnut; wait")
                         .orThrow())
-                .isEqualTo("onea".repeat(3));
-        assertRuns("onea", 1);
+                .isEqualTo("one".repeat(3));
+        assertRuns("one", 1);
     }
 }
