@@ -19,8 +19,6 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import io.walnut.node.append.CommandLog;
-import io.walnut.node.raft.snapshot.SnapshotImage;
-import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.security.AuditLog;
 import io.walnut.node.security.TlsContexts;
 import io.walnut.node.service.LogLeader;
@@ -177,16 +175,6 @@ class ArchitectureTest {
             .orShould()
             .accessTargetWhere(target(nameMatching(
                     "toObject|toThrowable|bytes2Object|readObject|toRaftClientReply|toGroup(List|Info)Reply")));
-
-    /** An image can be as large as the state, and the heap has room for only one of them. */
-    @ArchTest
-    static final ArchRule imagesAreStreamed = noClasses()
-            .that()
-            .doNotBelongToAnyOf(SnapshotStore.class)
-            .should()
-            .callMethod(SnapshotImage.class, "read", Path.class)
-            .orShould()
-            .callMethod(SnapshotStore.class, "readLatest");
 
     /** An executor stops repeating a task that has thrown an exception, and does not report it. */
     @ArchTest

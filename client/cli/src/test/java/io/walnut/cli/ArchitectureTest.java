@@ -10,10 +10,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
-import io.walnut.node.raft.snapshot.SnapshotImage;
-import io.walnut.node.raft.snapshot.SnapshotStore;
 import java.io.ObjectInputStream;
-import java.nio.file.Path;
 
 /** What the packages of the command line may depend on. */
 @AnalyzeClasses(packages = "io.walnut.cli", importOptions = ImportOption.DoNotIncludeTests.class)
@@ -76,14 +73,6 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule nothingIsDeserialised =
             noClasses().should().dependOnClassesThat().belongToAnyOf(ObjectInputStream.class);
-
-    /** An image can be as large as the state, and may not fit into the heap of a command. */
-    @ArchTest
-    static final ArchRule imagesAreStreamed = noClasses()
-            .should()
-            .callMethod(SnapshotImage.class, "read", Path.class)
-            .orShould()
-            .callMethod(SnapshotStore.class, "readLatest");
 
     /** An executor stops repeating a task that has thrown an exception, and does not report it. */
     @ArchTest

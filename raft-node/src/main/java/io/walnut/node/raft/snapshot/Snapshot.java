@@ -75,8 +75,7 @@ record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info, long cos
                 state.neededLsn(),
                 configuration,
                 segments,
-                state.linkFilesInto(directory),
-                ByteBuffer.allocate(0));
+                state.linkFilesInto(directory));
         SnapshotImage.write(directory.resolve(SnapshotImage.FILE_NAME), head, state);
         DurableFiles.syncDirectory(directory);
         return head;

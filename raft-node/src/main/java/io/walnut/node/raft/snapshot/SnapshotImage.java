@@ -31,7 +31,7 @@ import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
 
 /**
- * The content of a snapshot's file {@code image}:
+ * The fields of a snapshot's file {@code image}, except the state, which is only streamed:
  *
  * <pre>
  *  "WSN1" | term u64 | index u64 | needed LSN u64
@@ -49,7 +49,6 @@ import java.util.zip.CheckedOutputStream;
  * @param configuration the serialized configuration entry in force, or empty if none has been applied yet
  * @param segments the names of the WAL segments in the same directory, in LSN order
  * @param indexFiles the names of the index files in the same directory
- * @param state the state as {@link ReplicatedState#save} writes it; empty unless the image comes from {@link #read}
  */
 public record SnapshotImage(
         long term,
@@ -57,8 +56,7 @@ public record SnapshotImage(
         long neededLsn,
         ByteBuffer configuration,
         List<String> segments,
-        List<String> indexFiles,
-        ByteBuffer state) {
+        List<String> indexFiles) {
     public static final String FILE_NAME = "image";
     private static final int MAGIC = 0x57534e31; // "WSN1"
     private static final int MAGIC_WITH_INDEX = MAGIC + 1;
@@ -67,12 +65,6 @@ public record SnapshotImage(
     public SnapshotImage {
         segments = List.copyOf(segments);
         indexFiles = List.copyOf(indexFiles);
-    }
-
-    /** Creates an image without index files. */
-    public SnapshotImage(
-            long term, long index, long neededLsn, ByteBuffer configuration, List<String> segments, ByteBuffer state) {
-        this(term, index, neededLsn, configuration, segments, List.of(), state);
     }
 
     /** Returns the names of all files of the snapshot except the image: the segments, then the index files. */
@@ -108,7 +100,7 @@ public record SnapshotImage(
         }
     }
 
-    /** Writes the fields of {@code head}, except its state, and then {@code state}. The file is synced on return. */
+    /** Writes the fields of {@code head}, and then {@code state}. The file is synced on return. */
     static void write(Path file, SnapshotImage head, ReplicatedState.Capture state) throws IOException {
         CRC32C crc = new CRC32C();
         try (OutputStream raw = new BufferedOutputStream(
@@ -135,7 +127,7 @@ public record SnapshotImage(
     }
 
     /**
-     * Verifies a file of any size, and returns its fields with an empty state.
+     * Verifies a file of any size, and returns the fields before the state.
      *
      * @throws IOException if it is damaged or not a snapshot
      */
@@ -173,25 +165,6 @@ public record SnapshotImage(
     }
 
     /**
-     * Like {@link #readHeader}, and also copies the state into the heap. This suits only small states, so a node does not use it.
-     */
-    public static SnapshotImage read(Path file) throws IOException {
-        try (FileChannel channel = FileChannel.open(file)) {
-            DataInputStream in = verified(file, channel);
-            SnapshotImage header = parseHeader(in);
-            ByteBuffer state = ByteBuffer.wrap(in.readAllBytes()).asReadOnlyBuffer();
-            return new SnapshotImage(
-                    header.term,
-                    header.index,
-                    header.neededLsn,
-                    header.configuration,
-                    header.segments,
-                    header.indexFiles,
-                    state);
-        }
-    }
-
-    /**
      * Checks the checksum and the version, and returns the bytes before the checksum. The file is read twice, so
      * that no length is trusted and no state is replaced before the checksum is known to be right.
      */
@@ -216,7 +189,7 @@ public record SnapshotImage(
         ByteBuffer configuration = ByteBuffer.wrap(in.readNBytes(in.readInt())).asReadOnlyBuffer();
         List<String> segments = readNames(in);
         List<String> indexFiles = magic == MAGIC ? List.of() : readNames(in);
-        return new SnapshotImage(term, index, neededLsn, configuration, segments, indexFiles, ByteBuffer.allocate(0));
+        return new SnapshotImage(term, index, neededLsn, configuration, segments, indexFiles);
     }
 
     private static void writeNames(DataOutputStream out, List<String> names) throws IOException {

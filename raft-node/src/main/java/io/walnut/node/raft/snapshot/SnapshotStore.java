@@ -336,13 +336,6 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         }
     }
 
-    /** Reads the latest snapshot with {@link SnapshotImage#read}, which suits only small states. */
-    public synchronized Optional<SnapshotImage> readLatest() throws IOException {
-        return valid.isEmpty()
-                ? Optional.empty()
-                : Optional.of(SnapshotImage.read(valid.getFirst().imageFile()));
-    }
-
     /**
      * Makes a completely received snapshot durable and moves the old ones aside. To be called right before Ratis moves the new
      * one into place. If Ratis does not get that far, this is called again for the next attempt, and keeps the old snapshots,

@@ -70,9 +70,6 @@ class SnapshotStoreTest {
         store.take(TermIndex.valueOf(2, 4), NO_CONFIGURATION, state, wal);
         SnapshotStore again = reopened();
         assertThat(again.latest()).hasValue(TermIndex.valueOf(2, 4));
-        RecordingState loaded = new RecordingState();
-        loaded.load(again.readLatest().orElseThrow().state());
-        assertThat(loaded.commands()).isEqualTo(state.commands());
         RecordingState streamed = new RecordingState();
         assertThat(again.loadLatest(streamed)).map(SnapshotImage::index).hasValue(4L);
         assertThat(streamed.commands()).isEqualTo(state.commands());
