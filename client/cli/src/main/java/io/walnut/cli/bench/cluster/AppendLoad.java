@@ -1,16 +1,10 @@
 package io.walnut.cli.bench.cluster;
 
-import io.walnut.client.Appender;
-import io.walnut.client.AppenderOptions;
 import io.walnut.client.Walnut;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Random;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
@@ -20,9 +14,6 @@ import org.jspecify.annotations.Nullable;
  * thread. A latency is the time from adding a record to its acknowledgement. One thread calls the methods.
  */
 public final class AppendLoad implements AutoCloseable {
-    /** A paced client sleeps at least this long; waking up for every record would take a core. */
-    private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
-
     private static final Duration END_TIMEOUT = Duration.ofMinutes(1);
 
     /**
@@ -107,11 +98,9 @@ public final class AppendLoad implements AutoCloseable {
     }
 
     private void run(Supplier<Walnut.Builder> builder, String log) {
-        Client client = new Client();
-        try (Walnut walnut = builder.get().build();
-                Appender appender = walnut.appender(
-                        log, AppenderOptions.defaults(), batch -> client.acknowledged((int) batch.count()))) {
-            client.append(appender);
+        try (Walnut walnut = builder.get().build()) {
+            new AppendLoop(shape.recordBytes, shape.inFlight, shape.rate)
+                    .run(walnut, log, () -> closed, this::acknowledged);
         } catch (RuntimeException e) {
             failure = e;
         } catch (InterruptedException | OutOfMemoryError e) {
@@ -119,46 +108,12 @@ public final class AppendLoad implements AutoCloseable {
         }
     }
 
-    private final class Client {
-        private final Semaphore free = new Semaphore(shape.inFlight);
-        /** A ring by the number of the record: acknowledgements come in order. */
-        private final long[] addedNanos = new long[shape.inFlight];
-
-        private int oldest;
-
-        void append(Appender appender) throws InterruptedException {
-            byte[] value = new byte[shape.recordBytes];
-            new Random(1).nextBytes(value);
-            double stepNanos = 1e9 / shape.rate;
-            long start = System.nanoTime();
-            long number = 0;
-            while (!closed) {
-                long early = stepNanos == 0 ? 0 : start + (long) (number * stepNanos) - System.nanoTime();
-                if (early > 0) {
-                    LockSupport.parkNanos(Math.max(early, TICK_NANOS));
-                } else if (free.tryAcquire(1, TimeUnit.SECONDS)) {
-                    addedNanos[(int) (number++ % addedNanos.length)] = System.nanoTime();
-                    appender.add(value);
-                } else {
-                    appender.flush(); // throws if the appender has stopped
-                }
-            }
+    private synchronized void acknowledged(long[] addedNanos, long now) {
+        for (long added : addedNanos) {
+            latencies.recordValue(now - added);
         }
-
-        void acknowledged(int records) {
-            long now = System.nanoTime();
-            synchronized (AppendLoad.this) {
-                long added = watchedFromNanos;
-                for (int i = 0; i < records; i++) {
-                    added = addedNanos[oldest];
-                    oldest = (oldest + 1) % addedNanos.length;
-                    latencies.recordValue(now - added);
-                }
-                if (added - watchedFromNanos > 0) {
-                    watched.complete(now);
-                }
-            }
-            free.release(records);
+        if (addedNanos[addedNanos.length - 1] - watchedFromNanos > 0) {
+            watched.complete(now);
         }
     }
 
