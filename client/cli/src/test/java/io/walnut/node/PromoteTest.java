@@ -38,6 +38,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** From a directory inside a service to a cluster. */
 @Tag("full")
+@SuppressWarnings("deprecation") // LogStore
 class PromoteTest {
     private static final String ONE = "n1=127.0.0.1:11001:11000"; // never started
 

@@ -12,6 +12,7 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /** Translates appends into commands, and the results of commands into answers. */
+@SuppressWarnings("deprecation") // LogStore
 final class AppendCommands {
     private AppendCommands() {}
 

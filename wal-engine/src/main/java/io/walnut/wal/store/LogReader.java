@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * continue with a new log of the same name. It returns only records that are as durable as the policy of the store demands. A
  * reader may be used by one thread only; different readers and appends do not block each other.
  */
+@SuppressWarnings("deprecation") // LogStore
 public final class LogReader {
     private static final int LOOK_AHEAD = 64;
 

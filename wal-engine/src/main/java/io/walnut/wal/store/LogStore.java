@@ -40,7 +40,11 @@ import java.util.concurrent.locks.ReentrantLock;
  * <p>An idle log takes less than 200 bytes of memory besides its name. The store keeps two images of its index in case one is damaged,
  * so freeing a segment takes two rounds of upkeep. Upkeep also moves the index of batches into files, and sets the time of the logs
  * back if they are more than a minute ahead of the clock.
+ *
+ * @deprecated Use {@code EmbeddedWalnut} for new data: it has all features of logs, and can become a cluster. This class keeps
+ *     working, but gets no new features.
  */
+@Deprecated(since = "0.4.0")
 public final class LogStore implements AutoCloseable {
     /** The tag of all WAL records of a store; each holds a command. */
     static final long COMMAND = 1;

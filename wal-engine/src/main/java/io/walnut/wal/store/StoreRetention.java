@@ -24,6 +24,7 @@ import org.slf4j.LoggerFactory;
  * The maintenance of a store: applies the settings of the logs, saves images of the index, frees disk space, and makes
  * copies. Runs periodically in a thread of its own, and in the threads of callers that ask for it, one task at a time.
  */
+@SuppressWarnings("deprecation") // LogStore
 final class StoreRetention {
     private static final Logger LOG = LoggerFactory.getLogger(StoreRetention.class);
 

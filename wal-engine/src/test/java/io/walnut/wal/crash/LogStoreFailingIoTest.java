@@ -30,6 +30,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * the files as they are and from what a power cut leaves; and a store that refused an image goes on, and makes it later.
  */
 @ExtendWith(QuietLog.class)
+@SuppressWarnings("deprecation") // LogStore
 class LogStoreFailingIoTest {
     private static final int BEFORE = 6; // two images
     private static final int IMAGES = 4;

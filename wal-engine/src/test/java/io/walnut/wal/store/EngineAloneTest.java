@@ -28,6 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The examples of docs/develop/engine.md, which quotes what stands between the marks. */
+@SuppressWarnings("deprecation") // LogStore
 class EngineAloneTest {
     @TempDir
     Path directory;

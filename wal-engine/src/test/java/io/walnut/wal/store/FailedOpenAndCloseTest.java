@@ -25,6 +25,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Disturbs each storage operation in turn while a store and its WAL are opened and closed. No thread, lock, open file or temporary
  * file may remain.
  */
+@SuppressWarnings("deprecation") // LogStore
 class FailedOpenAndCloseTest {
     enum Fault {
         IO_EXCEPTION,

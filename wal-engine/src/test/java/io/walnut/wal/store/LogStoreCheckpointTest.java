@@ -24,6 +24,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@SuppressWarnings("deprecation") // LogStore
 class LogStoreCheckpointTest {
     private static final LogStoreOptions OPTIONS = LogStoreOptions.defaults()
             .withWal(WalOptions.defaults().withSizes(32 << 10, 12 << 10, 64 << 10))

@@ -27,6 +27,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * all of them or in none. The states are those of the same calls without a crash.
  */
 @ExtendWith(QuietLog.class)
+@SuppressWarnings("deprecation") // LogStore
 class LogStoreCrashTest {
     private static final int CALLS = 24;
     private static final int IMAGES_A_CRASH = 6;

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What an open makes of the images that it finds beside the WAL. */
+@SuppressWarnings("deprecation") // LogStore
 class LogStoreImagesTest {
     private static final int HEADER_BYTES = 24; // of the file; the image of the logs stands after it
     private static final LogStoreOptions OPTIONS = LogStoreOptions.defaults()

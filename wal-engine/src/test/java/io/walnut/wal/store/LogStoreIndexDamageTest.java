@@ -19,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A store has no replica from which to fetch a lost index file. */
 @ExtendWith(QuietLog.class)
+@SuppressWarnings("deprecation") // LogStore
 class LogStoreIndexDamageTest {
     private static final int BATCHES = 12;
     private static final LogStoreOptions OPTIONS =

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @Tag("full")
+@SuppressWarnings("deprecation") // LogStore
 class LogStoreProducersTest {
     private static final List<String> LOGS =
             IntStream.range(0, 500).mapToObj(i -> "log-" + i).toList();

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** When a store gives space back to the disk, and what it does when the disk has none. */
+@SuppressWarnings("deprecation") // LogStore
 class LogStoreSpaceTest {
     private static final LogStoreOptions OPTIONS = LogStoreOptions.defaults()
             .withWal(WalOptions.defaults()

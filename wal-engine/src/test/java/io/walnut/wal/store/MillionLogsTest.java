@@ -20,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A store of a million logs, three records in each: what it costs, and how long it takes to open. */
 @Tag("slow")
+@SuppressWarnings("deprecation") // LogStore
 class MillionLogsTest {
     private static final int LOGS = 1_000_000;
     private static final int RECORDS = 3;

@@ -26,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs in another JVM, whose heap has room for the index, but not for a second one or for its image. */
 @Tag("full")
+@SuppressWarnings("deprecation") // LogStore
 class SmallHeapTest {
     private static final String HEAP = "-Xmx44m";
     private static final int COMMANDS = 3_500;
