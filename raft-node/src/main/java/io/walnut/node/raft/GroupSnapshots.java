@@ -7,15 +7,14 @@ import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
 import io.walnut.node.raft.state.WalnutStateMachine;
 import io.walnut.node.raft.storage.Damage;
-import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.wal.WalCorruptException;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.Applier;
-import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.util.IOUtils;
 import org.apache.ratis.util.TimeDuration;
 import org.slf4j.Logger;
@@ -48,10 +47,7 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
 
     /** {@link RaftGroupNode#takeSnapshot}. */
     long take() throws IOException {
-        Applier applier = Applier.of(division);
-        if (applier == null) {
-            return RaftLog.INVALID_LOG_INDEX; // a benchmark on Ratis's own log
-        }
+        Applier applier = Objects.requireNonNull(Applier.of(division));
         return IOUtils.getFromFuture(applier.takeSnapshot(), () -> "a snapshot", TimeDuration.ONE_MINUTE);
     }
 
@@ -140,16 +136,14 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
         // Entries from the first needed one on stay on the disk anyway, and may spare a member a snapshot.
         long index = Math.min(take(), storage.neededLsn());
         store.keepLatest();
-        if (division.getRaftLog() instanceof WalRaftLog log) {
-            log.purgeAllBefore(index);
-        }
+        storage.log().purgeAllBefore(index);
         freedUpTo = index;
     }
 
     @Override
     public void finishFreeingSpace() {
-        if (freedUpTo >= 0 && division.getRaftLog() instanceof WalRaftLog log) {
-            log.purgeAllBefore(freedUpTo);
+        if (freedUpTo >= 0) {
+            storage.log().purgeAllBefore(freedUpTo);
         }
     }
 

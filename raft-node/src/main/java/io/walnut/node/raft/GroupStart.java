@@ -218,7 +218,7 @@ final class GroupStart {
         } else {
             server.start();
         }
-        if (!(division.getRaftLog() instanceof WalRaftLog) && !GroupStorage.usesStockLog()) {
+        if (!(division.getRaftLog() instanceof WalRaftLog)) {
             throw new IllegalStateException(
                     "the division runs on " + division.getRaftLog().getClass().getName() + ", not on our log");
         }
@@ -285,14 +285,12 @@ final class GroupStart {
         every(SECOND, "check that the member is alive", () -> checkAlive(server, division));
         every(AccessFilePoll.EVERY, "compare the access files", () -> AccessFilePoll.ask(division, options.access()));
         every(SECOND, "measure the WAL", storage::measureWal);
-        if (division.getRaftLog() instanceof WalRaftLog log) {
-            StandbyRetention retention =
-                    new StandbyRetention(log.catchingUp(), options.wal().segmentBytes());
-            every(SECOND, "track the progress of followers", () -> {
-                node.progress().recordCommit();
-                node.progress().updateRetention(retention);
-            });
-        }
+        StandbyRetention retention =
+                new StandbyRetention(storage.log().catchingUp(), options.wal().segmentBytes());
+        every(SECOND, "track the progress of followers", () -> {
+            node.progress().recordCommit();
+            node.progress().updateRetention(retention);
+        });
         lessOftenWhenIdle(FreeSpaceMonitor.POLL_INTERVAL, watch, "check the free disk space", freeSpace::poll);
         lessOftenWhenIdle(HealthMonitor.POLL_INTERVAL, watch, "check the members and alarms", monitor::poll);
         every(SECOND, "stand for election again", () -> standAgainAfterVoteFailure(division));
@@ -319,9 +317,9 @@ final class GroupStart {
     }
 
     /** Ratis ends an election in which it cannot store its own vote, and begins no other. */
-    private static void standAgainAfterVoteFailure(RaftServer.Division division) {
+    private void standAgainAfterVoteFailure(RaftServer.Division division) {
         try {
-            if (division.getRaftLog() instanceof WalRaftLog log && log.takeVoteFailure()) {
+            if (storage.log().takeVoteFailure()) {
                 ElectionPause.standAgain(division);
             }
         } catch (IOException e) {

@@ -31,7 +31,6 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.RaftLogSeam;
@@ -47,12 +46,6 @@ import org.slf4j.LoggerFactory;
  * repairs it. Opens them in the right order, and hands the WAL to the Raft log, which closes it. Thread-safe.
  */
 public final class GroupStorage implements StateStorage {
-    /**
-     * A system property that keeps Ratis's own log, so that a benchmark can compare ours with it. There are no snapshots and no
-     * checks of the vote then, and the benchmark needs a directory of its own. Not for any other use.
-     */
-    private static final String STOCK_LOG_PROPERTY = "walnut.bench.stock-log";
-
     private static final Logger LOG = LoggerFactory.getLogger(GroupStorage.class);
 
     private final ReplicatedState state;
@@ -71,7 +64,6 @@ public final class GroupStorage implements StateStorage {
     private volatile @Nullable Wal wal;
     private volatile @Nullable WalRaftLog log;
     private volatile @Nullable WalSize walSize;
-    private volatile RaftServer.@Nullable Division stockLog;
 
     /**
      * Creates the storage without opening it.
@@ -97,21 +89,12 @@ public final class GroupStorage implements StateStorage {
         snapshots.onSuspect(damage::suspect);
     }
 
-    static boolean usesStockLog() {
-        return Boolean.getBoolean(STOCK_LOG_PROPERTY);
-    }
-
     // ---- opening
 
     @Override
     public void open(RaftServer server, RaftGroupId groupId, RaftStorage storage, Consumer<SnapshotPoint> onLoaded)
             throws IOException {
         RaftServer.Division division = server.getDivision(groupId);
-        if (usesStockLog()) {
-            LOG.warn("{}: {} is set: using Ratis's own log, for a benchmark", server.getId(), STOCK_LOG_PROPERTY);
-            stockLog = division;
-            return;
-        }
         Path group = storage.getStorageDir().getRoot().toPath();
         snapshots.open();
         Wal opened = new DamagedStart(group, walOptions, snapshots)
@@ -183,6 +166,10 @@ public final class GroupStorage implements StateStorage {
         return damage;
     }
 
+    WalRaftLog log() {
+        return Objects.requireNonNull(log, "not open");
+    }
+
     Wal wal() {
         return Objects.requireNonNull(wal, "not open");
     }
@@ -197,14 +184,6 @@ public final class GroupStorage implements StateStorage {
      * @throws IOException if the entry cannot be read or has no command
      */
     ByteBuffer readCommand(long lsn, @Nullable Consumer<Runnable> release) throws IOException {
-        RaftServer.Division stock = stockLog;
-        if (stock != null) {
-            LogEntryProto entry = stock.getRaftLog().get(lsn);
-            return Objects.requireNonNull(entry)
-                    .getStateMachineLogEntry()
-                    .getLogData()
-                    .asReadOnlyByteBuffer();
-        }
         ByteBuffer entry = damage.readOrRecord(
                 lsn, () -> release == null ? wal().read(lsn).payload() : wal().borrow(lsn, release));
         if (!entry.hasRemaining()) {
@@ -227,7 +206,7 @@ public final class GroupStorage implements StateStorage {
             @Override
             public @Nullable AppendItem readBatch(long logId, BatchLocation location) throws IOException {
                 try {
-                    return stockLog != null ? null : sharedEntries.read(wal(), logId, location);
+                    return sharedEntries.read(wal(), logId, location);
                 } catch (WalException e) {
                     return null; // reading the whole entry reports the cause, and records any damage
                 }
@@ -257,11 +236,6 @@ public final class GroupStorage implements StateStorage {
     @Override
     public SnapshotStore snapshots() {
         return snapshots;
-    }
-
-    @Override
-    public boolean takesSnapshots() {
-        return !usesStockLog();
     }
 
     @Override

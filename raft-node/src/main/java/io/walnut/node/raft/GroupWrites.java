@@ -63,10 +63,8 @@ public final class GroupWrites {
 
     /** Makes staged commands durable on this member, and applies those that a majority then has. Blocks. */
     public void sync() {
-        if (division.getRaftLog() instanceof WalRaftLog log) {
-            log.sync();
-            LeaderSeam.synced(division);
-        }
+        ((WalRaftLog) division.getRaftLog()).sync();
+        LeaderSeam.synced(division);
     }
 
     /** Returns the clock for the commands that this member submits as the leader. */

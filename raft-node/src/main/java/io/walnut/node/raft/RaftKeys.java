@@ -88,14 +88,11 @@ public final class RaftKeys {
     private static void log(RaftProperties keys, RaftOptions options) {
         // The limit for an entry.
         RaftServerConfigKeys.Log.Appender.setBufferByteLimit(keys, SizeInBytes.valueOf(entryLimit(options)));
-        // Only Ratis's own log uses this buffer, which must hold the largest entry. A benchmark can enable that log.
-        RaftServerConfigKeys.Log.setWriteBufferSize(keys, SizeInBytes.valueOf(entryLimit(options) + MIB));
         // Ratis 3.3.0 then appends in the thread of the RPC. This saves two thread switches, and avoids a chain of
         // futures in which one failure makes all later appends fail. LeaderRequest depends on it.
         RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(keys, false);
         // CommitMarks writes these entries instead, and fewer.
-        // Ratis's own updater needs them, because it misses commits.
-        RaftServerConfigKeys.Log.setLogMetadataEnabled(keys, GroupStorage.usesStockLog());
+        RaftServerConfigKeys.Log.setLogMetadataEnabled(keys, false);
         // A dead follower must not keep the log from being purged. It is sent a snapshot when it returns.
         RaftServerConfigKeys.Log.setPurgeUptoSnapshotIndex(keys, true);
         // A member that was away for a short time is sent entries instead. Keeping them is free, because the WAL keeps

@@ -6,7 +6,6 @@ import io.walnut.wal.Wal;
 import io.walnut.wal.WalStats;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * The segments of a member's WAL, oldest first. An LSN is the index of its Raft entry.
@@ -27,11 +26,9 @@ public record SegmentMap(long startLsn, long neededLsn, long endLsn, List<Piece>
     /** One segment, or several adjacent ones. {@code toLsn} is exclusive. */
     public record Piece(Kind kind, long fromLsn, long toLsn, long bytes, int files) {}
 
-    /** Takes the lock of the WAL, and thus blocks while the disk hangs. Empty if the member has no WAL. */
-    public static Optional<SegmentMap> of(RaftGroupNode group) {
-        if (!(group.division().getRaftLog() instanceof WalRaftLog log)) {
-            return Optional.empty();
-        }
+    /** Takes the lock of the WAL, and thus blocks while the disk hangs. */
+    public static SegmentMap of(RaftGroupNode group) {
+        WalRaftLog log = (WalRaftLog) group.division().getRaftLog();
         Wal wal = log.wal();
         List<Piece> pieces = new ArrayList<>();
         for (SealedFiles.Part part : wal.sealedFiles().parts()) {
@@ -43,7 +40,7 @@ public record SegmentMap(long startLsn, long neededLsn, long endLsn, List<Piece>
         pieces.add(new Piece(
                 Kind.ACTIVE, Math.min(activeFrom, stats.endLsn()), stats.endLsn(), stats.activeSegmentBytes(), 1));
         long needed = Math.clamp(group.logs().pages().index().neededLsn(), stats.startLsn(), stats.endLsn());
-        return Optional.of(new SegmentMap(stats.startLsn(), needed, stats.endLsn(), pieces));
+        return new SegmentMap(stats.startLsn(), needed, stats.endLsn(), pieces);
     }
 
     /** Returns this map with at most {@code most} pieces, which must be 2 or more. The active segment stays alone. */

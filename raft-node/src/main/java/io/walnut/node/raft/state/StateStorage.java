@@ -34,9 +34,6 @@ public interface StateStorage {
     /** Returns the snapshots in the form that Ratis needs. */
     StateMachineStorage snapshots();
 
-    /** Returns false if the member runs without snapshots, which only a benchmark does. */
-    boolean takesSnapshots();
-
     /** Writes a snapshot of the captured state while entries are applied. It is durable on return. */
     void writeSnapshot(SnapshotPoint point, ReplicatedState.Capture capture) throws IOException;
 

@@ -211,7 +211,7 @@ public final class WalnutStateMachine extends BaseStateMachine
     public CheckedSupplier<Long, IOException> beginSnapshot() throws IOException {
         long begin = System.nanoTime();
         TermIndex at = getLastAppliedTermIndex();
-        if (at.getIndex() < 0 || !storage.takesSnapshots()) {
+        if (at.getIndex() < 0) {
             return () -> RaftLog.INVALID_LOG_INDEX;
         }
         SnapshotPoint point = new SnapshotPoint(at, configuration);

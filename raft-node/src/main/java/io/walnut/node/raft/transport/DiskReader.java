@@ -2,13 +2,11 @@ package io.walnut.node.raft.transport;
 
 import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.raft.entry.Entry;
-import io.walnut.node.raft.storage.WalRaftLog;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ExecutionException;
-import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.statemachine.SnapshotInfo;
@@ -44,8 +42,7 @@ final class DiskReader {
 
     /** Returns the entries of one request, as far as they are in memory. */
     List<Entry> cached(long first, int maxEntries) {
-        WalRaftLog log = appender.log;
-        return log == null ? List.of() : batch(first, maxEntries, log::serializedIfCached);
+        return batch(first, maxEntries, appender.log::serializedIfCached);
     }
 
     /**
@@ -59,9 +56,7 @@ final class DiskReader {
         try {
             SnapshotInfo snapshot = appender.shouldInstallSnapshot();
             if (snapshot != null) {
-                if (appender.log != null
-                        && !appender.log.maySend(
-                                snapshot, appender.getFollowerId().toString())) {
+                if (!appender.log.maySend(snapshot, appender.getFollowerId().toString())) {
                     return null;
                 }
                 return new SnapshotInstallation(appender, snapshot).run();
@@ -103,15 +98,9 @@ final class DiskReader {
 
     private @Nullable Entry read(long index) {
         try {
-            if (appender.log != null) {
-                return appender.log.serialized(index);
-            }
-            LogEntryProto entry = appender.getRaftLog().get(index);
-            return entry == null ? null : Entry.of(entry);
+            return appender.log.serialized(index);
         } catch (IOException | RuntimeException e) {
-            if (appender.log != null) {
-                appender.log.damage().recordWaitingFollower();
-            }
+            appender.log.damage().recordWaitingFollower();
             warn("cannot read entry " + index + ", which follower " + appender.getFollowerId() + " needs", e);
             return null;
         }

@@ -175,10 +175,8 @@ final class EntryStream {
     /** Without entries, this asks whether the follower has the previous one. */
     private void send(List<Entry> batch) {
         AppendEntriesRequestProto request = appender.request(previous, batch.size(), probing);
-        if (appender.log != null) {
-            long first = follower.getNextIndex();
-            request = TraceFields.addTo(request, appender.log.traces().traceparents(first, first + batch.size() - 1));
-        }
+        long first = follower.getNextIndex();
+        request = TraceFields.addTo(request, appender.log.traces().traceparents(first, first + batch.size() - 1));
         CodeInjectionForTesting.execute(BEFORE_SEND, appender.getServer().getId(), follower.getId(), request, batch);
         previous = batch.isEmpty() ? previous : batch.getLast().termIndex();
         Sent sent =
@@ -239,10 +237,8 @@ final class EntryStream {
         if (follower.updateMatchIndex(last.getIndex())) {
             matched = last;
         }
-        if (appender.log != null) {
-            appender.log.catchingUp().reached(follower.getId(), last.getIndex(), appender.log.getNextIndex());
-            appender.log.traces().reached(AppendTrace.Step.FOLLOWER, last.getIndex());
-        }
+        appender.log.catchingUp().reached(follower.getId(), last.getIndex(), appender.log.getNextIndex());
+        appender.log.traces().reached(AppendTrace.Step.FOLLOWER, last.getIndex());
         LeaderSeam.acknowledged(appender.getServer(), appender.getLeaderState(), follower);
     }
 

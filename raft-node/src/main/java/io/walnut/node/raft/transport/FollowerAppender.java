@@ -26,8 +26,7 @@ final class FollowerAppender extends LogAppenderBase {
     final PeerTransport transport;
     final Heartbeats heartbeats;
     final EntryStream entries;
-    /** Null on Ratis's own log, which a benchmark can enable. */
-    final @Nullable WalRaftLog log;
+    final WalRaftLog log;
 
     /** The stream has at most one task here at a time. */
     private final BlockingQueue<Runnable> diskWork = new ArrayBlockingQueue<>(1);
@@ -41,7 +40,7 @@ final class FollowerAppender extends LogAppenderBase {
         this.transport = transport;
         this.header = ClientProtoUtils.toRaftRpcRequestProtoBuilder(server.getMemberId(), follower.getId())
                 .build();
-        this.log = server.getRaftLog() instanceof WalRaftLog own ? own : null;
+        this.log = (WalRaftLog) server.getRaftLog();
         this.heartbeats = new Heartbeats(this);
         this.entries = new EntryStream(this, transport.sending, new DiskReader(this));
     }
@@ -69,9 +68,7 @@ final class FollowerAppender extends LogAppenderBase {
                 }
             }
         } finally {
-            if (log != null) {
-                log.catchingUp().ended(getFollowerId());
-            }
+            log.catchingUp().ended(getFollowerId());
         }
     }
 
@@ -110,7 +107,7 @@ final class FollowerAppender extends LogAppenderBase {
         if (full) {
             request.addAllCommitInfos(getServer().getCommitInfos());
         }
-        AppendEntriesRequestProto built = full && log != null
+        AppendEntriesRequestProto built = full
                 ? log.acknowledgedEntries()
                         .withLeaderFields(request.build(), getFollowerId().toString(), entries.matched())
                 : request.build();

@@ -89,9 +89,10 @@ final class PeerService implements PeerCall.Handler {
     private CompletableFuture<AppendEntriesReplyProto> append(AppendEntriesRequestProto request, List<Entry> entries)
             throws IOException {
         RaftServer.Division division = division(request.getServerRequest());
-        if (entries.isEmpty() || !(division.getRaftLog() instanceof WalRaftLog log)) {
+        if (entries.isEmpty()) {
             return server.appendEntriesAsync(forRatis(request, entries));
         }
+        WalRaftLog log = (WalRaftLog) division.getRaftLog();
         // Runs after the other requests that have arrived, so that one sync serves them all.
         storing.execute(() -> {
             log.sync();

@@ -64,9 +64,7 @@ final class SnapshotInstallation {
 
     /** Returns null if this member no longer leads. */
     DiskReader.@Nullable Next run() throws IOException, ExecutionException, InterruptedException {
-        if (appender.log != null) {
-            appender.log.catchingUp().began(appender.getFollowerId(), snapshot.getIndex());
-        }
+        appender.log.catchingUp().began(appender.getFollowerId(), snapshot.getIndex());
         try (SnapshotSend files = open()) {
             if (storage instanceof SnapshotStore store) {
                 InstallSnapshotReplyProto reply = call(files.announcement());
@@ -132,7 +130,7 @@ final class SnapshotInstallation {
     }
 
     private ByteString push(ByteString request) throws IOException, ExecutionException, InterruptedException {
-        if (appender.log != null && appender.log.catchingUp().isCancelled(appender.getFollowerId())) {
+        if (appender.log.catchingUp().isCancelled(appender.getFollowerId())) {
             throw new IOException("this node needs the disk space of the snapshot, and continues with a newer one");
         }
         appender.transport.snapshotThrottle.acquire(request.size());
@@ -152,9 +150,7 @@ final class SnapshotInstallation {
     }
 
     private void keepLaterEntries() {
-        if (appender.log != null) {
-            appender.log.catchingUp().sending(appender.getFollowerId());
-        }
+        appender.log.catchingUp().sending(appender.getFollowerId());
     }
 
     private SnapshotSend open() throws IOException {

@@ -109,9 +109,7 @@ public final class ClusterOperations {
     /** Returns the segments of this node, merged into about {@code maxRuns} runs. */
     public WalLayout segments(CallContext call, int maxRuns) throws ServiceException {
         call.authorize(ServiceOperation.INSPECT_CLUSTER, "");
-        SegmentMap map = SegmentMap.of(group)
-                .orElseThrow(() -> ServiceException.unavailable("this node has no open WAL"))
-                .condensed(maxRuns);
+        SegmentMap map = SegmentMap.of(group).condensed(maxRuns);
         List<SegmentRun> runs = map.pieces().stream()
                 .map(piece -> new SegmentRun(
                         lower(piece.kind()), piece.fromLsn(), piece.toLsn(), piece.bytes(), piece.files()))

@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  * suites' clients, and gets a second port for the other servers.
  */
 public final class SuiteTransport implements ServerFactory {
-    /** {@code ours} or {@code stock}. If unset, our log gets our transport, and Ratis's log gets Ratis's. */
+    /** {@code ours} or {@code stock}. If unset, our log gets our transport, and Ratis's log gets Ratis's. Ours needs our log. */
     static final String PROPERTY = "walnut.ratis.transport";
 
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
