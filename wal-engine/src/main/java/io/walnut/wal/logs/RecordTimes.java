@@ -37,7 +37,7 @@ public record RecordTimes(long highestMs, boolean usesAppendTime) {
         return usesAppendTime ? Long.MIN_VALUE : Long.MAX_VALUE;
     }
 
-    /** @param highestMs ignored unless {@link #OWN} is set */
+    /** Decodes the times. {@code highestMs} is ignored unless {@link #OWN} is set. */
     public static RecordTimes of(long flags, long highestMs) {
         boolean appended = (flags & APPENDED) != 0;
         return (flags & OWN) != 0 ? new RecordTimes(highestMs, appended) : appended ? APPEND_TIME : UNKNOWN;

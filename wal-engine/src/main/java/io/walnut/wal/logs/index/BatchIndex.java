@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * million logs.
  */
 public class BatchIndex {
-    /** The value of {@link #neededLsn} for a log without records, which needs nothing in the WAL. */
+    /** The needed LSN of a log without records, which needs nothing in the WAL. */
     public static final long NEEDS_NONE = Long.MAX_VALUE;
 
     private static final int SMALL_BYTES = 64;
