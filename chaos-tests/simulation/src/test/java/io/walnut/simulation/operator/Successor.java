@@ -57,11 +57,11 @@ public final class Successor {
                 .getFiles()
                 .getFirst()
                 .getPath();
-        SnapshotImage image = SnapshotImage.read(file);
+        SnapshotImage image = SnapshotImage.readHeader(file);
         this.snapshot = new MemberDisk.Snapshot(
                 image.index(),
                 image.neededLsn(),
-                ByteString.copyFrom(image.state()),
+                SnapshotImage.readState(file, ByteString::readFrom),
                 file.getParent(),
                 image.indexFiles());
         try (Wal wal = Wal.open(member.groupDirectory().resolve("wal"), member.wal())) {

@@ -144,12 +144,24 @@ public record SnapshotImage(
         }
     }
 
-    /** Returns the packs that the state knows. Needs little heap. */
-    public static List<PackUsage> packs(Path file) throws IOException {
+    /** Takes what it needs from the bytes of a state. */
+    public interface StateReader<T, E extends Exception> {
+        T read(InputStream state) throws IOException, E;
+    }
+
+    /** Verifies a file, and streams its state to {@code reader}. */
+    public static <T, E extends Exception> T readState(Path file, StateReader<T, E> reader) throws IOException, E {
         try (FileChannel channel = FileChannel.open(file)) {
             DataInputStream in = verified(file, channel);
             SnapshotImage _ = parseHeader(in);
-            return ImagePacks.read(in);
+            return reader.read(in);
+        }
+    }
+
+    /** Returns the packs that the state knows. Needs little heap. */
+    public static List<PackUsage> packs(Path file) throws IOException {
+        try {
+            return readState(file, ImagePacks::read);
         } catch (MalformedException e) {
             throw new IOException(
                     "cannot read the snapshot: " + e.getMessage() + "; use the Walnut that the node runs", e);
