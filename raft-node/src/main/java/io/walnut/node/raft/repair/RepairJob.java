@@ -4,10 +4,10 @@ import static io.walnut.node.raft.repair.JobClock.SECOND;
 
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.storage.Damage;
+import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
-import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -79,12 +79,15 @@ final class RepairJob implements Job {
         }
     }
 
-    /** Trimmed entries count for as long as their segment stays, because no follower and no backup accepts a damaged file. */
+    /** Trimmed entries count for as long as their segment has others, because no follower and no backup accepts a damaged file. */
     private long firstStored() {
-        List<Part> parts = store.wal().sealedFiles().parts();
-        return parts.isEmpty()
-                ? store.wal().startLsn()
-                : parts.getFirst().lsns().from();
+        long start = store.wal().startLsn();
+        return store.wal().sealedFiles().parts().stream()
+                .map(Part::lsns)
+                .filter(lsns -> lsns.to() > start)
+                .mapToLong(LsnRange::from)
+                .findFirst()
+                .orElse(start);
     }
 
     private void recordResult(RepairRound.Result round, long findings) {
