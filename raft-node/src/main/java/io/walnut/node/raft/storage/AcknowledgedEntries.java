@@ -49,9 +49,10 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
         if (dropping) {
             return false;
         }
-        if (entry.getIndex() >= visible.bounds().first() && visible.isUnreadable(entry.getIndex())) {
+        long readable = visible.skipUnreadable(entry.getIndex());
+        if (readable > entry.getIndex()) {
             // The member abstains until the entry is repaired, and loses its vote if it has to drop it.
-            TermIndex next = visible.termIndex(visible.damage.entries().skip(entry.getIndex()));
+            TermIndex next = visible.termIndex(readable);
             return next != null && next.getTerm() >= entry.getTerm();
         }
         // Entries that are no longer visible are in the latest snapshot.

@@ -340,6 +340,24 @@ final class VisibleEntries {
                 && tags.get(index) == RecentTags.UNKNOWN;
     }
 
+    /** Returns the first index from {@code index} on that is not {@linkplain #isUnreadable unreadable}. Also finds new damage. */
+    long skipUnreadable(long index) {
+        long at = index;
+        while (at >= bounds.first && (isUnreadable(at) || (at <= bounds.last && turnsOutUnreadable(at)))) {
+            at = damage.entries().skip(at);
+        }
+        return at;
+    }
+
+    private boolean turnsOutUnreadable(long index) {
+        try {
+            long _ = readTag(index);
+            return false;
+        } catch (WalException e) {
+            return isUnreadable(index);
+        }
+    }
+
     /** Reads the tag of any record of the WAL, and reports no damage. */
     long peekTag(long index) throws WalException {
         long tag = tags.get(index);
