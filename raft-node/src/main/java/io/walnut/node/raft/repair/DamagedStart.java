@@ -136,13 +136,15 @@ public final class DamagedStart {
                 throw new WalCorruptException("the log begins at entry " + wal.startLsn()
                         + ", but the usable snapshots need entry " + needed);
             }
-            SnapshotFit fit = snapshot == null ? SnapshotFit.CONTINUES : SnapshotFit.of(wal, snapshot);
+            SnapshotFit fit = SnapshotFit.atStart(wal, snapshots, group);
             if (fit == SnapshotFit.UNKNOWN) {
                 LostEntryDetector.forfeitVote(group);
             }
             if (fit != SnapshotFit.CONTINUES) {
                 snapshots.adoptInto(wal);
-                long _ = wal.tag(wal.endLsn() - 1); // fails if the snapshot links to the same damaged file
+                if (SnapshotFit.atStart(wal, snapshots, group) != SnapshotFit.CONTINUES) {
+                    throw new WalCorruptException("neither the log nor its snapshot has entry " + snapshot);
+                }
             }
             return wal;
         } catch (IOException | RuntimeException e) {

@@ -45,11 +45,12 @@ final class LogStart {
             throws IOException {
         TermIndex snapshot = snapshots.latest().orElse(null);
         snapshots.configuration().ifPresent(consumer);
-        if (snapshot != null && SnapshotFit.of(wal, snapshot) == SnapshotFit.UNKNOWN) {
+        SnapshotFit fit = SnapshotFit.atStart(wal, snapshots, groupDirectory);
+        if (snapshot != null && fit == SnapshotFit.UNKNOWN) {
             // This throws and so refuses the start, because an adoption could drop acknowledged entries.
             long _ = wal.tag(snapshot.getIndex());
         }
-        if (snapshot != null && !continues(snapshot)) {
+        if (fit != SnapshotFit.CONTINUES) {
             // A crash came between the publication of an installed snapshot and its adoption.
             snapshots.adoptInto(wal);
         }
@@ -107,14 +108,6 @@ final class LogStart {
             case UNKNOWN -> acknowledged.withoutVote(adoption);
         }
         return snapshot;
-    }
-
-    /**
-     * Whether the WAL continues where the snapshot ends: it begins right after it, or holds the snapshot's last entry and thereby
-     * everything before it that is still needed.
-     */
-    private boolean continues(TermIndex snapshot) throws IOException {
-        return SnapshotFit.of(wal, snapshot) == SnapshotFit.CONTINUES;
     }
 
     /** Whether both entries can be read, and no entry between them was cleaned away or lost. */

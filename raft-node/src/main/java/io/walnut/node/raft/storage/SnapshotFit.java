@@ -5,8 +5,15 @@ import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalGapException;
 import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.storage.FileInfo;
+import org.apache.ratis.statemachine.SnapshotInfo;
 
 /** Whether a WAL continues where a snapshot ends. It does not if the snapshot was received and is not adopted yet. */
 public enum SnapshotFit {
@@ -14,6 +21,14 @@ public enum SnapshotFit {
     DIFFERS,
     /** The snapshot's last entry is damaged in the WAL, and no other entry shows what it was. */
     UNKNOWN;
+
+    /** At a start, the files can show what damaged entries cannot. Otherwise one flipped bit could cost the member its whole log. */
+    public static SnapshotFit atStart(Wal wal, SnapshotSource snapshots, Path group) throws IOException {
+        TermIndex last = snapshots.latest().orElse(null);
+        SnapshotFit fit = last == null ? CONTINUES : of(wal, last);
+        SnapshotInfo files = snapshots.getLatestSnapshot();
+        return fit == UNKNOWN && files != null && sharesLastSegment(files, group.resolve("wal")) ? CONTINUES : fit;
+    }
 
     public static SnapshotFit of(Wal wal, TermIndex snapshot) throws IOException {
         long index = snapshot.getIndex();
@@ -44,6 +59,29 @@ public enum SnapshotFit {
             last--;
         }
         return EntryTag.term(tag(wal, last)) == snapshot.getTerm() ? CONTINUES : UNKNOWN;
+    }
+
+    /**
+     * Whether the last segment of the snapshot is a file of the WAL, which has then produced or adopted the snapshot. A quarantined file
+     * counts, because a repair replaces the segment before it replaces the snapshot.
+     */
+    private static boolean sharesLastSegment(SnapshotInfo snapshot, Path wal) throws IOException {
+        List<Path> segments = snapshot.getFiles().stream()
+                .map(FileInfo::getPath)
+                .filter(file -> file.toString().endsWith(".seg"))
+                .toList();
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(wal, "*.{seg,seg.quarantined}")) {
+            for (Path file : files) {
+                try {
+                    if (!segments.isEmpty() && Files.isSameFile(file, segments.getLast())) {
+                        return true;
+                    }
+                } catch (NoSuchFileException e) {
+                    // The snapshot has lost its link, or the WAL has dropped a prepared file.
+                }
+            }
+        }
+        return false;
     }
 
     private static long tag(Wal wal, long index) throws WalException {

@@ -14,6 +14,11 @@ public interface SnapshotSource {
     /** Returns the term and index of the latest valid snapshot. */
     Optional<TermIndex> latest();
 
+    /** Returns the latest valid snapshot with its files, if it has any. */
+    default @Nullable SnapshotInfo getLatestSnapshot() {
+        return null;
+    }
+
     /** Returns the configuration entry in force at the latest snapshot. */
     Optional<LogEntryProto> configuration() throws IOException;
 
