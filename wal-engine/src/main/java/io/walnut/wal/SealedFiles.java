@@ -47,7 +47,8 @@ public interface SealedFiles {
     long bytesOf(long lsn) throws WalException;
 
     /**
-     * Reads a segment from the disk, and returns its damaged ranges: none if it has left the log.
+     * Reads a segment from the disk, and returns its damaged ranges: none if it has left the log. Damage in truncated
+     * records counts as damage of the last record, because a copy of the file would fail its verification.
      *
      * @param pace receives the number of bytes of each read. It may block, and may end the call with an exception
      */

@@ -58,7 +58,8 @@ final class RepairJob implements Job {
             damage.setRepairable(!others.ids().isEmpty());
             OffsetRanges accepting = accepted.getAndSet(OffsetRanges.NONE);
             if (damage.places() > 0) {
-                damage.narrow(0, firstStored(), OffsetRanges.NONE);
+                damage.narrow(
+                        0, damage.isRepairable() ? firstStored() : store.wal().startLsn(), OffsetRanges.NONE);
                 damage.narrow(store.wal().endLsn(), Long.MAX_VALUE, OffsetRanges.NONE);
             }
             boolean followerWaits = damage.takeWaitingFollower();

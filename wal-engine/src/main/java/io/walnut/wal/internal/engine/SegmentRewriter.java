@@ -108,7 +108,7 @@ final class SegmentRewriter implements SealedFiles {
             if (segment.sealed() && segment.retain()) {
                 try {
                     new FrameCheck(segment, found -> damaged.add(new LsnRange(found.fromLsn(), found.toLsn())), pace)
-                            .run();
+                            .runOnWholeFile();
                 } finally {
                     segment.release();
                 }

@@ -44,6 +44,15 @@ public final class FrameCheck {
 
     /** The caller has retained the segment. */
     public void run() {
+        run(segment.endLsn());
+    }
+
+    /** Also verifies the frames that a truncation has left in the file, and reports their damage at the segment's last record. */
+    public void runOnWholeFile() {
+        run(Long.MAX_VALUE);
+    }
+
+    private void run(long endLsn) {
         SegmentTrailer trailer;
         try {
             trailer = trailer();
@@ -56,15 +65,16 @@ public final class FrameCheck {
         }
         long[] lsns = trailer.firstLsns();
         long[] positions = trailer.positions();
-        for (int i = 0; i < lsns.length && lsns[i] < segment.endLsn(); i++) {
+        for (int i = 0; i < lsns.length && lsns[i] < endLsn; i++) {
             long limit = i + 1 < lsns.length ? positions[i + 1] : trailer.tablePosition();
             long next = i + 1 < lsns.length ? lsns[i + 1] : trailer.endLsn();
+            long from = Math.min(lsns[i], segment.endLsn() - 1);
             try {
                 check(lsns[i], positions[i], limit, trailer.salt());
             } catch (IOException e) {
-                report(lsns[i], Math.min(next, segment.endLsn()), positions[i], true, e.toString());
+                report(from, Math.min(next, segment.endLsn()), positions[i], true, e.toString());
             } catch (InvalidBytesException e) {
-                report(lsns[i], Math.min(next, segment.endLsn()), positions[i], false, "" + e.getMessage());
+                report(from, Math.min(next, segment.endLsn()), positions[i], false, "" + e.getMessage());
             }
         }
     }
