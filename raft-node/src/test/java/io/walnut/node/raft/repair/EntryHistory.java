@@ -1,0 +1,101 @@
+package io.walnut.node.raft.repair;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import com.google.common.collect.ListMultimap;
+import com.google.common.collect.MultimapBuilder;
+import io.walnut.node.raft.entry.Entry;
+import io.walnut.node.simulation.Violation;
+import io.walnut.wal.logs.command.Command;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.server.protocol.TermIndex;
+
+/** The model of {@link RepairWorld}: what leaders have proposed, what is committed, and which entries hold live records. */
+final class EntryHistory {
+    private final Map<TermIndex, Proposal> proposed = new LinkedHashMap<>();
+    private final List<Proposal> committed = new ArrayList<>();
+
+    /** For each log, its records by offset. */
+    private final ListMultimap<Long, Proposal> records =
+            MultimapBuilder.treeKeys().arrayListValues().build();
+
+    private final Set<Proposal> live = new LinkedHashSet<>();
+
+    /**
+     * An entry that a leader has tried to write.
+     *
+     * @param previous the entry before it in that leader's log
+     * @param command null for a configuration or a commit mark
+     * @param bytes in ISO 8859-1, to search files for them
+     */
+    record Proposal(TermIndex id, TermIndex previous, Command command, String bytes) {
+        long index() {
+            return id.getIndex();
+        }
+    }
+
+    void propose(LogEntryProto entry, TermIndex previous, Command command) {
+        TermIndex id = TermIndex.valueOf(entry);
+        try (Entry serialized = Entry.of(entry)) {
+            proposed.put(
+                    id,
+                    new Proposal(
+                            id,
+                            previous,
+                            command,
+                            ISO_8859_1.decode(serialized.bytes()).toString()));
+        }
+    }
+
+    /** Commits an entry and those before it. */
+    void commit(TermIndex id) {
+        if (isCommitted(id)) {
+            return;
+        }
+        Violation.check(id.getIndex() >= committed.size(), "one history", () -> id + " replaces a committed entry");
+        Proposal entry = proposed.get(id);
+        commit(entry.previous);
+        committed.add(entry);
+        if (entry.command instanceof Command.Append append) {
+            records.put(append.items().getFirst().logId(), entry);
+            live.add(entry);
+        } else if (entry.command instanceof Command.Trim(String _, long logId, long offset)) {
+            records.get(logId).subList(0, (int) offset).forEach(live::remove);
+        }
+    }
+
+    boolean isCommitted(TermIndex id) {
+        return id.getIndex() < 0
+                || (id.getIndex() < committed.size()
+                        && committed.get((int) id.getIndex()).id.equals(id));
+    }
+
+    /** Whether an entry at this index is committed. */
+    boolean isDecided(long index) {
+        return index < committed.size();
+    }
+
+    /** Returns the last committed entry of a log that ends with {@code last}. */
+    TermIndex committedPartOf(TermIndex last) {
+        return isCommitted(last) ? last : committedPartOf(proposed.get(last).previous);
+    }
+
+    int endOffset(long logId) {
+        return records.get(logId).size();
+    }
+
+    Collection<Proposal> proposed() {
+        return proposed.values();
+    }
+
+    Set<Proposal> live() {
+        return live;
+    }
+}

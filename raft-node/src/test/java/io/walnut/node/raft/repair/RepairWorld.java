@@ -1,0 +1,404 @@
+package io.walnut.node.raft.repair;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import io.walnut.node.raft.repair.EntryHistory.Proposal;
+import io.walnut.node.raft.storage.EntryTag;
+import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.raft.vote.VotingRule;
+import io.walnut.node.raft.vote.VotingRule.Effect;
+import io.walnut.node.simulation.Scheduler;
+import io.walnut.node.simulation.Violation;
+import io.walnut.node.simulation.World;
+import io.walnut.wal.WalException;
+import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.IndexMaintenance;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Locale;
+import java.util.random.RandomGenerator;
+import org.apache.ratis.server.protocol.TermIndex;
+
+/**
+ * Three members that scrub, repair, clean and install snapshots while their files rot, their power fails and their network splits. The
+ * world never damages the last good copy of an entry, so every loss is the members' own doing.
+ */
+public final class RepairWorld implements World {
+    /** A good length for a run. */
+    public static final int STEPS = 120;
+
+    private static final List<String> LOGS = List.of("quiet", "busy");
+    private static final Path MEMORY = Path.of("/dev/shm");
+    private static final int MAX_JOB_STEPS = 5_000;
+    private static final int SECONDS_TO_HEAL = 120;
+
+    private enum Event {
+        APPEND(8),
+        TRIM(2),
+        REPLICATE(3),
+        ELECT(1),
+        STEP_JOBS(3),
+        SECONDS(6),
+        DAYS(1),
+        SNAPSHOT(3),
+        SCRUB(1),
+        CLEAN(1),
+        ROT(6),
+        WRECK(1),
+        CRASH(1),
+        POWER_CUT(1),
+        RESTART(4),
+        CUT_OFF(2),
+        RECONNECT(2);
+
+        final int weight;
+
+        Event(int weight) {
+            this.weight = weight;
+        }
+    }
+
+    private final Scheduler scheduler;
+    private final Path directory;
+    final ScriptedRaft raft;
+    private final DiskCopies copies;
+
+    /** Each seed has its own mixture. */
+    private final List<Event> events = new ArrayList<>();
+
+    public RepairWorld(Scheduler scheduler, RandomGenerator random) throws IOException {
+        this.scheduler = scheduler;
+        this.directory = Files.isWritable(MEMORY)
+                ? Files.createTempDirectory(MEMORY, "walnut-repair")
+                : Files.createTempDirectory("walnut-repair");
+        this.raft = new ScriptedRaft(directory, scheduler, random.nextBoolean() ? 8 : IndexMaintenance.HEAP_BATCHES);
+        this.copies = new DiskCopies(raft, scheduler);
+        for (Event event : Event.values()) {
+            events.addAll(Collections.nCopies(event.weight << random.nextInt(3), event));
+        }
+        for (SimulatedMember member : raft.members) {
+            member.start();
+        }
+        SimulatedMember first = raft.members.getFirst();
+        raft.stand(first);
+        raft.propose(first, new Command.Upgrade(StateVersion.latest()));
+        for (String log : LOGS) {
+            raft.propose(first, new Command.Create(0, log, LogSettings.KEEP_ALL));
+        }
+        raft.replicate(Integer.MAX_VALUE);
+    }
+
+    @Override
+    public void step(RandomGenerator random) throws IOException {
+        Event event = events.get(random.nextInt(events.size()));
+        SimulatedMember member = raft.members.get(random.nextInt(raft.members.size()));
+        switch (event) {
+            case APPEND -> append(member, random);
+            case TRIM -> trim(random);
+            case REPLICATE -> raft.replicate(random.nextInt(1, 8));
+            case ELECT -> raft.stand(member);
+            case STEP_JOBS -> {
+                for (int left = random.nextInt(1, 20); left > 0; left--) {
+                    var _ = stepJob(member);
+                }
+            }
+            case SECONDS -> pass(random.nextInt(2, 40), ChronoUnit.SECONDS);
+            case DAYS -> pass(random.nextInt(2, 40), ChronoUnit.DAYS);
+            case SNAPSHOT -> member.run(() -> snapshot(member, random.nextBoolean()));
+            case SCRUB -> ifUp(member, " is asked to scrub.", () -> member.maintenance.scrub());
+            case CLEAN -> ifUp(member, " is asked to clean.", () -> member.maintenance.clean());
+            case ROT -> rot(member, random);
+            case WRECK -> wreck(member, random);
+            case CRASH -> ifUp(member, " crashes.", member::crash);
+            case POWER_CUT -> member.changesUntilPowerCut = random.nextInt(1, 30);
+            case RESTART ->
+                restart(
+                        raft.members.stream()
+                                .filter(each -> !each.isUp())
+                                .findFirst()
+                                .orElse(member),
+                        random.nextBoolean());
+            case CUT_OFF -> {
+                reconnect();
+                scheduler.say(member + " is cut off.");
+                member.cutOff = true;
+            }
+            case RECONNECT -> reconnect();
+        }
+        scheduler.runReady();
+        checkVotes();
+        checkCopies();
+    }
+
+    // ---- events
+
+    private void append(SimulatedMember asked, RandomGenerator random) throws IOException {
+        SimulatedMember leader = asked.leads() ? asked : raft.leader().orElse(null);
+        if (leader == null) {
+            return;
+        }
+        int count = random.nextInt(1, 6);
+        scheduler.say(leader + " appends records as entries " + leader.log.getNextIndex() + " to "
+                + (leader.log.getNextIndex() + count - 1) + ".");
+        for (int i = 0; i < count; i++) {
+            var batch = ByteBuffer.allocate(random.nextInt(10, 2_000));
+            long logId = random.nextInt(4) == 0 ? 1 : 2;
+            raft.propose(leader, new Command.Append(0, List.of(new Command.AppendItem(logId, 0, 0, 0, 1, 0, batch))));
+        }
+        if (random.nextInt(4) > 0) {
+            raft.replicate(Integer.MAX_VALUE);
+        }
+        if (random.nextBoolean()) {
+            raft.markCommit(leader);
+        }
+    }
+
+    private void trim(RandomGenerator random) throws IOException {
+        int logId = random.nextInt(8) == 0 ? 1 : 2;
+        int offset = raft.history.endOffset(logId) - random.nextInt(4);
+        SimulatedMember leader = raft.leader().orElse(null);
+        if (leader != null && offset > 0) {
+            scheduler.say(leader + " trims the " + LOGS.get(logId - 1) + " log to offset " + offset + ".");
+            raft.propose(leader, new Command.Trim(LOGS.get(logId - 1), logId, offset));
+        }
+    }
+
+    private void snapshot(SimulatedMember member, boolean purge) {
+        scheduler.say(
+                member + " takes a snapshot of entry " + member.applied() + (purge ? ", and purges its log." : "."));
+        try {
+            long index = member.takeSnapshot();
+            if (purge) {
+                member.log.purgeAllBefore(index);
+            }
+        } catch (IOException e) {
+            scheduler.say("The snapshot fails.");
+        }
+    }
+
+    /** Often hits the same entry on two members, and one near the end of a log, where the members know the least about it. */
+    private void rot(SimulatedMember member, RandomGenerator random) throws IOException {
+        long end = raft.promisedBy(member).getIndex();
+        long index = random.nextInt(3) == 0
+                ? random.nextLong(end + 5)
+                : end - Math.min(random.nextInt(4), random.nextInt(4));
+        List<String> victims = random.nextInt(3) == 0 ? List.of(member.id()) : member.others();
+        for (Proposal entry : raft.history.proposed()) {
+            if (entry.index() == index) {
+                for (String victim : victims) {
+                    copies.rot(raft.member(victim), entry);
+                }
+            }
+        }
+    }
+
+    private void wreck(SimulatedMember member, RandomGenerator random) throws IOException {
+        ifUp(member, " crashes.", member::crash);
+        copies.wreck(member, random);
+        do {
+            start(member); // until then, its files would seem to have good copies
+        } while (!member.isUp());
+    }
+
+    private void restart(SimulatedMember member, boolean orderly) throws IOException {
+        if (orderly) {
+            ifUp(member, " stops.", () -> {
+                member.store.terms().store();
+                member.log.close();
+                member.crash();
+            });
+        }
+        ifUp(member, " crashes.", member::crash);
+        start(member);
+    }
+
+    private void start(SimulatedMember member) throws IOException {
+        scheduler.say(member + " starts.");
+        member.start();
+        member.run(member::apply);
+        if (member.isUp()) {
+            member.eligibility.whyNoVote().ifPresent(why -> scheduler.say(member + " reports that " + why + "."));
+        }
+    }
+
+    private void reconnect() {
+        for (SimulatedMember member : raft.members) {
+            if (member.cutOff) {
+                scheduler.say(member + " is connected again.");
+                member.cutOff = false;
+            }
+        }
+    }
+
+    private void ifUp(SimulatedMember member, String what, SimulatedMember.Work work) throws IOException {
+        if (member.isUp()) {
+            scheduler.say(member + what);
+            member.run(work);
+        }
+    }
+
+    private void pass(int amount, ChronoUnit unit) throws IOException {
+        scheduler.say(amount + " " + unit.toString().toLowerCase(Locale.ROOT) + " pass.");
+        runAfter(Duration.of(amount, unit));
+    }
+
+    /** Lets time pass, and then each member does what is due. */
+    private void runAfter(Duration time) throws IOException {
+        scheduler.jump(time);
+        raft.timeOut();
+        List<SimulatedMember> members = new ArrayList<>(raft.members);
+        Collections.shuffle(members, scheduler.random());
+        for (SimulatedMember member : members) {
+            if (raft.leader().isEmpty()) {
+                raft.stand(member);
+            }
+            for (int steps = 0; stepJob(member); steps++) {
+                Violation.check(steps < MAX_JOB_STEPS, "progress", () -> "the jobs of " + member + " never rest");
+            }
+            raft.replicate(Integer.MAX_VALUE);
+        }
+    }
+
+    private boolean stepJob(SimulatedMember member) throws IOException {
+        scheduler.jump(Duration.ofMillis(10)); // so that no job has to wait for its rate limit
+        boolean more = member.stepJob();
+        checkVotes();
+        return more;
+    }
+
+    // ---- promises
+
+    private void checkVotes() {
+        for (SimulatedMember member : raft.members) {
+            TermIndex promised = raft.promisedBy(member);
+            Violation.check(
+                    !member.isUp()
+                            || member.votingRule().effect() == Effect.ABSTAIN
+                            || member.lastEntry().compareTo(promised) >= 0,
+                    "no vote after a loss",
+                    () -> member + " has acknowledged " + promised + ", and votes with a log that ends at "
+                            + member.lastEntry());
+        }
+    }
+
+    private void checkCopies() throws IOException {
+        for (Proposal entry : raft.history.live()) {
+            Violation.check(
+                    copies.exists(entry), "last good copy", () -> "no member has entry " + entry.index() + " any more");
+        }
+    }
+
+    @Override
+    public void finish() throws IOException {
+        scheduler.say("All faults end.");
+        reconnect();
+        raft.members.forEach(member -> member.changesUntilPowerCut = 0);
+        if (!heal()) {
+            return;
+        }
+        for (SimulatedMember member : raft.members) {
+            ifUp(member, " is asked to scrub.", () -> member.maintenance.scrub());
+        }
+        if (heal()) {
+            raft.members.forEach(this::checkRecords);
+        }
+    }
+
+    /** Returns false if the cluster needs an operator. */
+    private boolean heal() throws IOException {
+        for (int seconds = 0; seconds < SECONDS_TO_HEAL && !troubles().isEmpty(); seconds += 5) {
+            for (SimulatedMember member : raft.members) {
+                if (!member.isUp()) {
+                    start(member);
+                }
+            }
+            runAfter(Duration.ofSeconds(5));
+            checkCopies();
+        }
+        if (raft.leader().isEmpty()
+                && raft.members.stream().filter(this::needsLeader).count() > 1) {
+            scheduler.say("A majority has lost entries, and waits for an operator.");
+            return false;
+        }
+        Violation.check(troubles().isEmpty(), "repair", () -> String.join("; ", troubles()));
+        return true;
+    }
+
+    /** The limits of ADR 22 and {@link StorageMaintenance}: the member has forfeited its vote, or only a snapshot can fill its hole. */
+    private boolean needsLeader(SimulatedMember member) {
+        long hole = member.log.damage().firstFrom(member.applied() + 1);
+        return switch (member.votingRule()) {
+            case LOST_ENTRIES, MAY_LACK_ENTRIES -> true;
+            case DAMAGED_LOG_WITHOUT_COPY -> raft.members.stream().noneMatch(other -> hasCommitted(other, hole));
+            default -> false;
+        };
+    }
+
+    private boolean hasCommitted(SimulatedMember member, long index) {
+        try {
+            return raft.history.isCommitted(
+                    TermIndex.valueOf(EntryTag.term(member.log.wal().tag(index)), index));
+        } catch (WalException e) {
+            return false;
+        }
+    }
+
+    private List<String> troubles() {
+        List<String> troubles = new ArrayList<>();
+        SimulatedMember leader = raft.leader().orElse(null);
+        for (SimulatedMember member : raft.members) {
+            if (!member.isUp()) {
+                troubles.add(member + " is down");
+            } else if (leader == null
+                    || member.applied() < leader.lastEntry().getIndex()
+                    || member.votingRule() != VotingRule.ELIGIBLE
+                    || member.maintenance.damagedPlaces() > 0
+                    || member.log.damage().uncheckedLogs() > 0
+                    || member.maintenance.progress().busy()) {
+                troubles.add("%s is %s, follows '%s', has applied %d of %s, and lacks %s %s"
+                        .formatted(
+                                member,
+                                member.votingRule(),
+                                member.leader,
+                                member.applied(),
+                                member.lastEntry(),
+                                member.log.damage().entries(),
+                                member.maintenance.progress().failure()));
+            }
+        }
+        return troubles;
+    }
+
+    private void checkRecords(SimulatedMember member) {
+        for (Proposal entry : raft.history.live()) {
+            try {
+                String bytes = ISO_8859_1
+                        .decode(member.log.wal().read(entry.index()).payload())
+                        .toString();
+                Violation.check(
+                        bytes.equals(entry.bytes()),
+                        "one history",
+                        () -> member + " has another entry " + entry.index());
+            } catch (WalException e) {
+                throw new Violation("repair", member + " cannot read entry " + entry.index() + ": " + e);
+            }
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        for (SimulatedMember member : raft.members) {
+            member.run(member::crash);
+        }
+        DurableFiles.deleteTree(directory);
+    }
+}
