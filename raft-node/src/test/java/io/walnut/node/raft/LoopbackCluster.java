@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import static io.walnut.testing.Await.await;
 import static java.util.Objects.requireNonNull;
 
 import io.walnut.node.net.FreePorts;
@@ -20,7 +21,6 @@ import java.util.UUID;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import org.apache.ratis.server.impl.ElectionPause;
 
@@ -157,10 +157,6 @@ public final class LoopbackCluster implements AutoCloseable {
         await(
                 "equal states",
                 () -> running.keySet().stream().allMatch(id -> state(id).texts().equals(expected)));
-    }
-
-    public static void await(String what, BooleanSupplier condition) {
-        io.walnut.testing.Await.await(what, condition::getAsBoolean);
     }
 
     static int freePort() throws IOException {

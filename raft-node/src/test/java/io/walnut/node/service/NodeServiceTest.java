@@ -1,5 +1,6 @@
 package io.walnut.node.service;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -7,7 +8,6 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
@@ -274,10 +274,10 @@ class NodeServiceTest {
             return true;
         });
         Thread.startVirtualThread(tail);
-        LoopbackCluster.await("the tail has reached the end", () -> !sink.pages.isEmpty());
+        await("the tail has reached the end", () -> !sink.pages.isEmpty());
 
         files.access("rights: [{who: \"client:owner\", logs: \"own/*\", verbs: [append]}]");
-        LoopbackCluster.await("the access file is reloaded", () -> !owner.may(ServiceOperation.READ, LOG));
+        await("the access file is reloaded", () -> !owner.may(ServiceOperation.READ, LOG));
         assertThat(append("secret").firstOffset()).isZero();
 
         assertFails(Code.PERMISSION_DENIED, "client:owner", () -> tail.get(60, TimeUnit.SECONDS));
@@ -292,8 +292,7 @@ class NodeServiceTest {
                 Code.LOG_NOT_FOUND, "own/missing", () -> service.logs().seal(owner, "own/missing", Command.ANY_LOG));
         service.logs().delete(owner.withRequest(() -> "the last request"), LOG, Command.ANY_LOG, false);
 
-        LoopbackCluster.await(
-                "the last line", () -> files.audit(1).lines().anyMatch(line -> line.matches(".*the last request.*}")));
+        await("the last line", () -> files.audit(1).lines().anyMatch(line -> line.matches(".*the last request.*}")));
         assertThat(files.audit(1).lines())
                 .allSatisfy(line -> assertThat(line).contains("client:owner", "192.0.2.1", "TestCall"))
                 .satisfiesExactly(
@@ -382,7 +381,7 @@ class NodeServiceTest {
         AppendSequence sequence = service.appends().openSequence(owner, admitted::release, () -> false);
 
         var first = sequence.append(batch("own/new", Batches.of("first")));
-        LoopbackCluster.await("the first batch waits for the barrier", () -> barrier.getNumberOfDependents() == 1);
+        await("the first batch waits for the barrier", () -> barrier.getNumberOfDependents() == 1);
         var second = sequence.append(batch("own/new", Batches.of("second")));
         assertThat(sequence.lastWasDeferred()).isTrue();
         barrier.complete(0L);
