@@ -54,6 +54,7 @@ class RestBrowserTest {
 
     @Test
     @Timeout(value = 8, unit = TimeUnit.MINUTES)
+    @Tag("slow")
     void aListedPageFollowsALogThroughTheDeathOfTheLeaderAndAForeignOneCannotAppend(@TempDir Path directory)
             throws Exception {
         var settings = LocalCluster.Settings.ofNodes(3).rest().with("raft.election-timeout", "5s");

@@ -67,6 +67,7 @@ class RestTailsTest {
     }
 
     @Test
+    @Tag("slow")
     void everyTailGetsEveryRecord() throws Exception {
         walnut.createLog("news");
         List<RestCalls.Events> tails = new ArrayList<>(List.of(tail("news")));

@@ -43,6 +43,7 @@ class SmallHeapTest {
     }
 
     @Test
+    @Tag("slow")
     void aLogStoreWhoseIndexFitsIntoTheHeapCanSaveAndCopyIt() throws Exception {
         run(Store.class);
     }

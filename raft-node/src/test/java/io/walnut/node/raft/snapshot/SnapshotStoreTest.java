@@ -166,6 +166,7 @@ class SnapshotStoreTest {
     }
 
     @Test
+    @Tag("slow")
     void anImageMayBeLargerThan2GiB() throws IOException {
         Path image = imageOf("2-4", TermIndex.valueOf(2, 4));
         CRC32C crc = new CRC32C();
