@@ -16,8 +16,10 @@ import java.util.Map;
 import java.util.Set;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.jspecify.annotations.NullUnmarked;
 
 /** The model of {@link RepairWorld}: what leaders have proposed, what is committed, and which entries hold live records. */
+@NullUnmarked
 final class EntryHistory {
     private final Map<TermIndex, Proposal> proposed = new LinkedHashMap<>();
     private final List<Proposal> committed = new ArrayList<>();

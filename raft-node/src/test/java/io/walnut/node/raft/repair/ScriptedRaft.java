@@ -23,8 +23,10 @@ import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLogIOException;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.ProtoUtils;
+import org.jspecify.annotations.NullUnmarked;
 
 /** Elections and replication for three {@link SimulatedMember}s, in the place of Ratis. A request is answered at once or not at all. */
+@NullUnmarked
 final class ScriptedRaft {
     final List<SimulatedMember> members = new ArrayList<>();
     final EntryHistory history = new EntryHistory();

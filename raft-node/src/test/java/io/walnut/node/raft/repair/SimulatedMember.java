@@ -60,8 +60,10 @@ import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
 import org.apache.ratis.statemachine.impl.BaseStateMachine;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.SizeInBytes;
+import org.jspecify.annotations.NullUnmarked;
 
 /** A member with the real log, snapshots, state, maintenance and watermark. It does in Ratis's place what concerns one member alone. */
+@NullUnmarked
 final class SimulatedMember implements Consensus {
     static final List<String> IDS = List.of("n1", "n2", "n3");
     static final List<RaftPeer> PEERS =
