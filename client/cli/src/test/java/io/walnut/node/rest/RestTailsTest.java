@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Many tails at one node process with the default heap. {@code -Dwalnut.tails=10000} runs the full size. */
+/** Many tails at one node process with the default heap. {@code -Pslow -Dwalnut.tails=10000} runs the full size. */
 @Tag("full")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class RestTailsTest {
