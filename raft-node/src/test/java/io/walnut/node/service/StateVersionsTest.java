@@ -9,6 +9,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -19,6 +20,20 @@ import org.junit.jupiter.api.io.TempDir;
 class StateVersionsTest {
     @TempDir
     Path directory;
+
+    /** A node that stops interrupts the thread that proposes the switch. */
+    @Test
+    void anInterruptDuringTheSwitchDoesNotFailTheLog() throws Exception {
+        try (ServedMember alone =
+                new ServedMember(ServedMember.options(directory, 1).getFirst()).awaitLeading()) {
+            Thread.currentThread().interrupt();
+            var switched = alone.leader.submit(new Command.Upgrade(StateVersion.latest()));
+            assertThat(Thread.interrupted()).isTrue();
+
+            assertThat(switched).succeedsWithin(Duration.ofMinutes(1));
+            assertThat(alone.replica.stateVersion()).isEqualTo(StateVersion.latest());
+        }
+    }
 
     @Test
     void aNewClusterStartsInTheLatestVersionAlthoughAMemberHasNeverRun() throws Exception {

@@ -6,6 +6,7 @@ import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.raft.state.Submission;
 import io.walnut.node.raft.storage.VisibleEntries.Bounds;
 import io.walnut.node.raft.vote.VoteStore;
+import io.walnut.node.task.CriticalSection;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
@@ -271,7 +272,8 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
                         .orElse(0L);
         if (version >= StateVersion.OLDER_RELEASES_REFUSED && version <= StateVersion.latest()) {
             try {
-                votes.requireStateVersion((int) version);
+                // This is the proposer's thread, which a stopping node interrupts.
+                CriticalSection.run(() -> votes.requireStateVersion((int) version));
             } catch (IOException e) {
                 // The WAL is untouched whatever the cause, so a follower can refuse the entry as on a full disk.
                 throw new WalStorageFullException("cannot store the version of the state: " + e, e);
