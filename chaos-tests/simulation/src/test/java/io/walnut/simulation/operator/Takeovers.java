@@ -3,6 +3,7 @@ package io.walnut.simulation.operator;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.bootstrap.Promotion;
 import io.walnut.node.raft.bootstrap.Takeover;
+import io.walnut.node.simulation.Violation;
 import io.walnut.simulation.cluster.MemberDisk;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Feature;
@@ -18,7 +19,6 @@ import jdk.jfr.Event;
 
 /** Runs {@code takeover} on a standby that has the same data as one of the nodes; see docs/operate/standby.md. */
 public record Takeovers(Scene scene, Successor.Handover handover) implements Activity {
-    private static final String RULE = "a takeover equals the model";
 
     @Override
     public List<Event> events() {
@@ -64,7 +64,7 @@ public record Takeovers(Scene scene, Successor.Handover handover) implements Act
                 MemberDirectory.options(takeover.outcome().group(), standby.options.directory()),
                 last,
                 Feature.TAKEOVER);
-        successor.verify(RULE, scene.group.store.direct());
+        successor.verify("a takeover equals the model", scene.group.store.direct());
         if (random.nextInt(4) == 0) {
             successor.replaceCluster(handover);
         }
@@ -83,9 +83,13 @@ public record Takeovers(Scene scene, Successor.Handover handover) implements Act
                 (group, _, directory) -> new Takeover.FirstMember(MemberDirectory.options(group, directory), ""));
     }
 
-    private static void run(List<Promotion.Step> steps) throws IOException {
+    private static void run(List<Promotion.Step> steps) {
         for (Promotion.Step step : steps) {
-            step.run();
+            try {
+                step.run();
+            } catch (IOException e) {
+                throw (Violation) new Violation("a takeover repairs what has a copy", "the command fails").initCause(e);
+            }
         }
     }
 }
