@@ -170,7 +170,7 @@ public final class Backups implements Activity {
 
     /** Afterwards, the operator does what the manual advises. */
     private void deleteByMistake(RandomGenerator random) throws Exception {
-        String name = Scene.anyLog(random);
+        String name = Scene.pick(random, Scene.LOGS.subList(0, 2)); // the service refuses to delete a partition
         operator.start(random, _ -> {
             LogInfo log = operator.describe(name);
             operator.say("deletes " + name + " by mistake");
