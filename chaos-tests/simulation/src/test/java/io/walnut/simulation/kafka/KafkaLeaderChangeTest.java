@@ -85,6 +85,33 @@ class KafkaLeaderChangeTest {
         });
     }
 
+    @Test
+    void twoLateCopiesOfABatchDoNotOvertakeTheOneBeforeIt() throws IOException {
+        run(_ -> {
+            create(Map.of());
+            var sender = new BatchSender(brokers, null, new ProducerEpoch(42, 0));
+            ProduceRequest first = batch(sender, "first");
+            ProduceRequest second = batch(sender, "second");
+            SimulatedNode.Running follower = group.nodes.get(1).running().orElseThrow();
+            var givenUp = List.of(
+                    network.new SimulatedConnection(brokers.client, follower),
+                    network.new SimulatedConnection(brokers.client, follower));
+            for (var connection : givenUp) {
+                assertThat(connection.send(first).get())
+                        .map(BrokerConnections::errorOf)
+                        .contains(Errors.NOT_LEADER_OR_FOLLOWER);
+            }
+            elect(1);
+            for (var connection : givenUp) {
+                assertThat(connection.send(second).get())
+                        .map(BrokerConnections::errorOf)
+                        .contains(Errors.NOT_ENOUGH_REPLICAS);
+            }
+            append(first);
+            append(second);
+        });
+    }
+
     private interface ServiceChange {
         void apply(NodeService service, CallContext call) throws ServiceException;
     }

@@ -136,7 +136,9 @@ public final class ProduceApi {
         request.call().authorize(ServiceOperation.APPEND, log);
         ByteBuffer bytes = singleBatch(request.body().version(), partition.records());
         DefaultRecordBatch header = KafkaBatchReader.header(bytes);
-        NewBatch.Stamp stamp = stamp(log, header); // first, so that no later batch overtakes a refused one
+        long connection = Long.parseLong(request.context().connectionId);
+        // First, so that no later batch overtakes a refused one.
+        NewBatch.Stamp stamp = stamp(log, header, connection);
         var settings = topics.produceSettings(topic);
         if (bytes.remaining() > settings.maxMessageBytes()) {
             throw new RecordTooLargeException("the batch has " + bytes.remaining()
@@ -168,7 +170,7 @@ public final class ProduceApi {
             if (failure != null) {
                 ServiceException cause = ServiceException.from(failure);
                 errors.report(batch, cause, response);
-                unknown.failed(batch, cause, response);
+                unknown.failed(batch, connection, cause, response);
                 return response;
             }
             unknown.appended(batch);
@@ -278,7 +280,7 @@ public final class ProduceApi {
         return records.buffer();
     }
 
-    private NewBatch.@Nullable Stamp stamp(String log, DefaultRecordBatch batch) {
+    private NewBatch.@Nullable Stamp stamp(String log, DefaultRecordBatch batch, long connection) {
         if (!batch.hasProducerId() && !batch.isTransactional()) {
             return null;
         }
@@ -296,7 +298,7 @@ public final class ProduceApi {
                 sequence,
                 OptionalLong.empty(),
                 batch.isTransactional(),
-                unknown.mayBeFirst(log, batch.producerId(), batch.producerEpoch(), sequence, position));
+                unknown.mayBeFirst(log, batch.producerId(), batch.producerEpoch(), sequence, position, connection));
     }
 
     /** Kafka's sequences wrap at 2^31. Returns the sequence nearest to the expected one that has these low bits. */

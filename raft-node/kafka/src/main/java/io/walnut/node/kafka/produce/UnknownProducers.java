@@ -2,6 +2,7 @@ package io.walnut.node.kafka.produce;
 
 import com.google.common.base.Ticker;
 import com.google.common.cache.CacheBuilder;
+import io.walnut.node.kafka.wire.KafkaPort;
 import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ProducerOperations;
@@ -26,7 +27,14 @@ final class UnknownProducers {
 
     private record ProducerInLog(String log, long producerId, int epoch, long term) {}
 
-    private record OldestBatch(long sequence, boolean hasFailed) {}
+    private record OldestBatch(long sequence, @Nullable LastRefusal refusal) {
+        /** A copy on any other connection may have been sent before the refusal, behind batches that this node has forgotten. */
+        boolean isRetriedOn(long connection) {
+            return refusal != null && (connection == refusal.connection || connection >= refusal.nextConnection);
+        }
+    }
+
+    private record LastRefusal(long connection, long nextConnection) {}
 
     /** Entries expire because a client may give up its oldest batch. */
     private final Map<ProducerInLog, OldestBatch> oldest;
@@ -51,13 +59,14 @@ final class UnknownProducers {
     }
 
     /** Notes that a batch has arrived, and returns the value for {@link NewBatch.Stamp#anySequence}. */
-    boolean mayBeFirst(String log, long producerId, int epoch, long sequence, @Nullable ProducerPosition known) {
+    boolean mayBeFirst(
+            String log, long producerId, int epoch, long sequence, @Nullable ProducerPosition known, long connection) {
         if (known != null) {
             // The log may forget the producer before it gets this batch, and the next batch would then be the first.
             return sequence == known.nextSequence() && leadership.isOnlyMember();
         }
-        OldestBatch first = note(key(log, producerId, epoch), sequence, false);
-        return sequence == first.sequence && (first.hasFailed || leadership.isOnlyMember());
+        OldestBatch first = note(key(log, producerId, epoch), sequence, null);
+        return sequence == first.sequence && (first.isRetriedOn(connection) || leadership.isOnlyMember());
     }
 
     /** Another leader may have appended the batches that this node has seen in an earlier term. */
@@ -66,24 +75,27 @@ final class UnknownProducers {
     }
 
     /** Returns the producer's oldest batch, with the failures before this call. */
-    private synchronized OldestBatch note(ProducerInLog producer, long sequence, boolean failed) {
+    private synchronized OldestBatch note(ProducerInLog producer, long sequence, @Nullable LastRefusal refusal) {
         OldestBatch first = oldest.get(producer);
         if (first == null || sequence < first.sequence) {
-            first = new OldestBatch(sequence, false);
+            first = new OldestBatch(sequence, null);
         }
         if (sequence == first.sequence) {
-            oldest.put(producer, new OldestBatch(sequence, failed || first.hasFailed));
+            oldest.put(producer, new OldestBatch(sequence, refusal != null ? refusal : first.refusal));
         }
         return first;
     }
 
     /** Replaces the error in the response if the batch has failed because the log does not know its producer. */
-    void failed(NewBatch batch, ServiceException failure, PartitionProduceResponse response) {
+    void failed(NewBatch batch, long connection, ServiceException failure, PartitionProduceResponse response) {
         NewBatch.Stamp stamp = batch.producer();
         if (stamp == null || !(failure instanceof ServiceException.Rejected rejected) || !rejected.unknownProducer) {
             return;
         }
-        OldestBatch first = note(key(batch.log(), stamp.producerId(), stamp.epoch()), stamp.sequence(), true);
+        OldestBatch first = note(
+                key(batch.log(), stamp.producerId(), stamp.epoch()),
+                stamp.sequence(),
+                new LastRefusal(connection, KafkaPort.nextConnection()));
         if (first.sequence == 0) {
             return; // the producer is new, and this batch is out of order
         }
@@ -95,7 +107,7 @@ final class UnknownProducers {
             // With a start offset, the Java client renumbers its batches. Without one, it retries them in order.
             response.setErrorCode(Errors.UNKNOWN_PRODUCER_ID.code())
                     .setLogStartOffset(
-                            first.hasFailed && first.sequence == stamp.sequence() ? rejected.startOffset : -1);
+                            first.refusal != null && first.sequence == stamp.sequence() ? rejected.startOffset : -1);
         }
     }
 
