@@ -17,6 +17,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.random.RandomGenerator;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.RetriableException;
+import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.AbstractResponse;
@@ -95,7 +96,8 @@ final class BrokerConnections {
         List<CompletableFuture<Optional<AbstractResponse>>> answers = new ArrayList<>();
         for (AbstractRequest request : requests) {
             if (!connection.broken) {
-                troubled = scene.lossRate > 0 && random.nextDouble() < (troubled ? 0.5 : scene.lossRate);
+                double lossRate = network.lossRate(request);
+                troubled = lossRate > 0 && random.nextDouble() < (troubled ? 0.5 : lossRate);
                 connection.broken = troubled;
                 if (troubled && random.nextInt(4) > 0) {
                     connection.stall();
@@ -114,6 +116,10 @@ final class BrokerConnections {
                         "a sound node does not fail",
                         response::toString);
                 responses.add(response);
+            }
+            if (requests.getFirst().apiKey() == ApiKeys.PRODUCE && random.nextBoolean()) {
+                // Late requests can do the most harm when their client has just written something newer.
+                scene.scheduler.after(0, () -> network.deliverLateRequests(random, client::equals));
             }
         } catch (TimeoutException e) {
             client.say("gets no answer to " + requests.getFirst().apiKey().name + " from " + node.id);

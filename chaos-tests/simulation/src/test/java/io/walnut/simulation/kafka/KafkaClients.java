@@ -48,7 +48,8 @@ public final class KafkaClients implements Activity {
                 consumer.client.event(5, consumer::poll),
                 consumer.client.event(2, consumer::listOffsets),
                 job.client.event(2, this::runJob),
-                new Event(5, network::deliverLateRequests)));
+                new Event(2, network::disturbOneKind),
+                new Event(2, random -> network.deliverLateRequests(random, _ -> true))));
         streams.forEach(stream -> events.add(stream.client.event(8, random -> advance(random, stream))));
         return events;
     }
@@ -72,6 +73,11 @@ public final class KafkaClients implements Activity {
                 job.end(random, random.nextInt(3) > 0);
             }
         }
+    }
+
+    @Override
+    public void heal() {
+        network.heal();
     }
 
     @Override

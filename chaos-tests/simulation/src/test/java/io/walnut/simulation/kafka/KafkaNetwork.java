@@ -13,7 +13,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
+import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.AbstractResponse;
 
@@ -23,22 +25,53 @@ final class KafkaNetwork {
     private final Map<SimulatedNode.Running, SocketlessPort> ports = new HashMap<>();
     private final List<SimulatedConnection> stalled = new ArrayList<>();
 
+    /** The kind of request that fails more often than the others, or null. */
+    private ApiKeys disturbed;
+
     KafkaNetwork(Scene scene) {
         this.scene = scene;
     }
 
-    /** Lets all stalled connections to the leader continue, oldest first, or any one connection. */
-    void deliverLateRequests(RandomGenerator random) {
+    void disturbOneKind(RandomGenerator random) {
+        disturbed = Scene.pick(
+                random,
+                List.of(ApiKeys.PRODUCE, ApiKeys.INIT_PRODUCER_ID, ApiKeys.ADD_PARTITIONS_TO_TXN, ApiKeys.END_TXN));
+    }
+
+    void heal() {
+        disturbed = null;
+        stalled.clear();
+    }
+
+    double lossRate(AbstractRequest request) {
+        return request.apiKey() == disturbed ? 0.5 : scene.lossRate;
+    }
+
+    /**
+     * Lets one stalled connection continue, or all those to its node, oldest first. They matter only at a leader, and a fault of the network
+     * often ends with an election, so that node may be elected first.
+     */
+    void deliverLateRequests(RandomGenerator random, Predicate<SimulatedClient> senders) {
         stalled.removeIf(connection -> connection.server.hasCrashed());
-        List<SimulatedConnection> chosen = !stalled.isEmpty() && random.nextInt(4) == 0
-                ? List.of(Scene.pick(random, stalled))
-                : stalled.stream()
-                        .filter(connection -> scene.group.leader().equals(Optional.of(connection.server.node())))
+        List<SimulatedConnection> theirs = stalled.stream()
+                .filter(connection -> senders.test(connection.client))
+                .toList();
+        if (theirs.isEmpty()) {
+            return;
+        }
+        SimulatedConnection any = Scene.pick(random, theirs);
+        List<SimulatedConnection> chosen = random.nextInt(4) == 0
+                ? List.of(any)
+                : theirs.stream()
+                        .filter(connection -> connection.server.equals(any.server))
                         .toList();
+        if (random.nextBoolean()) {
+            scene.group.elect(any.server.node());
+        }
         stalled.removeAll(chosen);
+        long delayNanos = 0;
         for (SimulatedConnection connection : chosen) {
-            connection.resumed.complete(null);
-            scene.scheduler.runReady();
+            scene.scheduler.after(++delayNanos, () -> connection.resumed.complete(null));
         }
     }
 

@@ -86,8 +86,11 @@ final class TransactionalProducer {
     private void watch(OwnTransaction own, ModelRecord record) {
         own.uncommitted.add(record);
         model.transactions.whenEnded(record, committed -> {
+            check(
+                    own.ending && own.commits == committed,
+                    "only its producer ends a transaction in its epoch",
+                    record::toString);
             if (committed) {
-                check(own.commits, "only its producer commits a transaction", record::toString);
                 own.uncommitted.remove(record);
             }
         });

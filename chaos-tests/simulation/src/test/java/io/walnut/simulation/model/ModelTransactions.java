@@ -29,7 +29,7 @@ public final class ModelTransactions {
         this.model = model;
     }
 
-    /** Tells the listener whether the record's transaction has committed, in the entry that ends it. */
+    /** Tells the listener whether the record's transaction commits, if a request in its epoch ends it. */
     public void whenEnded(ModelRecord record, Consumer<Boolean> listener) {
         listeners.put(record, listener);
     }
@@ -65,6 +65,8 @@ public final class ModelTransactions {
                     .filter(now -> now.status() == TransactionInfo.Status.OPEN)
                     .isEmpty();
             if (command instanceof Command.EndTransaction end && end.producer().equals(open.producer)) {
+                open.records.forEach(
+                        record -> listeners.getOrDefault(record, _ -> {}).accept(end.commit()));
                 end(open, end.commit());
             } else if (fenced.remove(open.producer.producerId())) {
                 end(open, false);
@@ -90,7 +92,6 @@ public final class ModelTransactions {
         for (ModelRecord record : open.records) {
             record.open = false;
             record.decidedIndex = model.index();
-            listeners.getOrDefault(record, _ -> {}).accept(commit);
             record.log.mark(commit ? Feature.COMMIT : Feature.ABORT);
             if (!commit) {
                 record.remove(ModelRecord.Removal.ABORTED, model.index());
