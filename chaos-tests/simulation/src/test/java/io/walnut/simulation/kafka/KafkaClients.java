@@ -54,14 +54,15 @@ public final class KafkaClients implements Activity {
         return events;
     }
 
-    /** Writes, ends its transaction, or does both in either order. */
+    /** Writes, ends its transaction, or does both in turn. Now and then it runs many transactions in a row. */
     private static void advance(RandomGenerator random, TransactionalProducer stream) throws Exception {
         boolean writes = random.nextBoolean();
-        for (int left = 1 + random.nextInt(4); left > 0; left--, writes = !writes) {
-            if (writes) {
-                stream.write(random, Scene.anyLog(random));
-            } else {
+        String log = Scene.anyLog(random);
+        for (int left = random.nextInt(4) == 0 ? 20 : 1 + random.nextInt(3); left > 0; left--, writes = !writes) {
+            if (!writes) {
                 stream.end(random, random.nextInt(3) > 0);
+            } else if (!stream.write(random, log)) {
+                return;
             }
         }
     }
