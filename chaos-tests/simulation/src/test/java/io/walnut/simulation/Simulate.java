@@ -33,7 +33,11 @@ public final class Simulate {
         Duration simulated = Duration.ZERO;
         long steps = 0;
         long seed = first;
-        for (long begin = System.nanoTime(); System.nanoTime() - begin < minutes * 60e9; seed++) {
+        long begin = System.nanoTime();
+        for (;
+                System.nanoTime() - begin < minutes * 60e9
+                        && (failures.isEmpty() || !Boolean.getBoolean("walnut.first-failure"));
+                seed++) {
             Simulation.Run run = simulation.run(seed);
             steps += run.steps().size();
             simulated = simulated.plus(run.simulated());
@@ -41,20 +45,18 @@ public final class Simulate {
                 Simulation.Run shrunk = simulation.shrink(run);
                 System.out.println(shrunk.report());
                 shrunk.failure().printStackTrace(System.out);
-                if (Boolean.getBoolean("walnut.first-failure")) {
-                    System.exit(1);
-                }
             }
         }
         List<String> missing = Stream.concat(coverage.pairs(false).stream(), coverage.missingCommands().stream())
                 .toList();
         System.out.printf(
                 Locale.ROOT,
-                "%,d seeds from %d, %,d steps, %.1f years%n",
+                "%,d seeds from %d, %,d steps, %.1f simulated years in %.0f s%n",
                 seed - first,
                 first,
                 steps,
-                simulated.toHours() / 24 / 365.25);
+                simulated.toHours() / 24 / 365.25,
+                (System.nanoTime() - begin) / 1e9);
         System.out.println(coverage.pairs(true).size() + " pairs of features met in one log; not covered: " + missing);
         System.out.println("failed seeds by rule: " + failures);
         System.exit(failures.isEmpty() && (missing.isEmpty() || minutes < MINUTES_FOR_COVERAGE) ? 0 : 1);

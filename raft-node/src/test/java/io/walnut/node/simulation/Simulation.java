@@ -43,7 +43,8 @@ public record Simulation(World.Factory worlds, int steps) {
 
         public String report() {
             return "-Dwalnut.seed=" + seed + " -Dwalnut.steps=" + Joiner.on(',').join(steps) + "\n  "
-                    + String.join("\n  ", trace) + "\n" + (failure == null ? "Passed." : failure.toString());
+                    + String.join("\n  ", trace) + "\n"
+                    + (failure == null ? "Passed, with the digest " + digest() + "." : failure.toString());
         }
     }
 

@@ -1,0 +1,30 @@
+package io.walnut.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.node.simulation.Simulation;
+import io.walnut.simulation.model.Coverage;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ProductSimulationTest {
+    private final Coverage coverage = new Coverage();
+    private final Simulation simulation = ProductWorld.simulation(coverage);
+
+    @Test
+    void fixedSeedsKeepAllPromises() {
+        simulation.check(LongStream.rangeClosed(1, 25));
+        assertThat(coverage.pairs(true))
+                .hasSizeGreaterThan(coverage.pairs(false).size());
+    }
+
+    @Test
+    void aSeedReplaysExactlyInAnotherJvm(@TempDir Path directory) throws Exception {
+        Simulation.Run here = simulation.run(7);
+        assertThat(SimulationProcess.run(directory, List.of("-Dwalnut.seed=7"), "0"))
+                .contains(here.report());
+    }
+}
