@@ -421,7 +421,7 @@ final class RecordFetcher {
                     .setCode(ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH)
                     .setMessage("offsets " + received.next() + " to " + (detail.getEndOffset() - 1) + " of log '" + log
                             + "' are damaged on every node; read on from offset " + detail.getEndOffset()
-                            + ", or skip them with skipLost() or --skip-gaps. 'walnut cluster damage' shows whether they can still be repaired. "
+                            + ", or skip them with skipLost() or --skip-gaps. 'walnut cluster damage' lists them unless their loss was accepted. "
                             + endpoint + ": " + detail.getMessage())
                     .build());
         }

@@ -387,6 +387,7 @@ class TieredBackupTest {
             assertThat(run(7, "backup", "verify", backups)).contains("\"incomplete\"");
             assertThat(json("backup", "prune", backups, "--keep=1").get("kept").asInt())
                     .isEqualTo(3);
+            assertThat(restorePacks(1, "--set=cluster.id=other")).contains("is for the cluster 'other'");
             assertThat(restorePacks(7)).contains(name, "lost");
             assertThat(run(
                             1,

@@ -208,12 +208,16 @@ public abstract sealed class ServiceException extends Exception {
         /** The number of members, each of which has a copy. */
         public final int members;
 
-        public Damaged(String message, long startOffset, long endOffset, String nodeId, int members) {
+        /** Whether an operator has given the records up, so that no repair will bring them back. */
+        public final boolean accepted;
+
+        public Damaged(String message, long startOffset, long endOffset, String nodeId, int members, boolean accepted) {
             super(Code.NODE_FAILED, message);
             this.startOffset = startOffset;
             this.endOffset = endOffset;
             this.nodeId = nodeId;
             this.members = members;
+            this.accepted = accepted;
         }
     }
 

@@ -57,6 +57,10 @@ class StateOnDemandTest {
                 .hasFieldOrPropertyWithValue("code", Code.UNAVAILABLE)
                 .hasMessageContaining("node " + follower.nodeId() + " has not reported");
 
+        assertThatThrownBy(first.leader.finalizer()::finalizeNow)
+                .hasFieldOrPropertyWithValue("code", Code.REFUSED)
+                .hasMessageContaining(follower.nodeId());
+
         var old = new AtomicBoolean(true);
         members.add(new ServedMember(follower.withPeerCalls(List.of((call, next) -> next.handle(call)
                 .thenApply(answer -> old.get() && answer instanceof AppendEntriesReplyProto reply

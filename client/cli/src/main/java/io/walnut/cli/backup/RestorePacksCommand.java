@@ -6,6 +6,7 @@ import io.walnut.cli.output.ExitCode;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.ConfigException;
+import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.ObjectStoreConfig;
 import io.walnut.node.grpc.admin.RemoteSnapshot;
 import io.walnut.node.objects.ObjectStore;
@@ -56,7 +57,10 @@ final class RestorePacksCommand extends BackupCommand.OnArchive {
 
     @Override
     int run(Archive archive, Terminal terminal) throws IOException, InterruptedException {
-        ObjectStoreConfig location = tierLocation();
+        NodeConfig own = nodeConfig();
+        ObjectStoreConfig location = own.tierStore()
+                .orElseThrow(() -> new ParameterException(
+                        spec.commandLine(), "tier.location is not set; pass a node's file with --config"));
         var _ = archive.find(null);
         BackupPacks copies = new BackupPacks(archive, List.of());
         List<Map<String, @Nullable Object>> rows = new ArrayList<>();
@@ -64,6 +68,11 @@ final class RestorePacksCommand extends BackupCommand.OnArchive {
                 ObjectStore store = ObjectStores.open(location, ThrottleWait.TEN_MINUTES)) {
             store.requireExists();
             int code = sources.withSnapshot(walnut, client.endpoints, "", false, node -> {
+                if (!node.cluster().equals(own.clusterId())) {
+                    throw new IOException(
+                            "the configuration is for the cluster '" + own.clusterId() + "', but node " + node.node()
+                                    + " belongs to '" + node.cluster() + "'; pass that node's file with --config");
+                }
                 if (node.nodeEncryptsArchive() != location.keyFile().isPresent()) {
                     throw new IOException("only one of node " + node.node()
                             + " and this command has a tier.encryption.key-file; pass the node's file with --config");
@@ -83,13 +92,9 @@ final class RestorePacksCommand extends BackupCommand.OnArchive {
         }
     }
 
-    private ObjectStoreConfig tierLocation() {
+    private NodeConfig nodeConfig() {
         try {
-            return config.load()
-                    .config()
-                    .tierStore()
-                    .orElseThrow(() -> new ParameterException(
-                            spec.commandLine(), "tier.location is not set; pass a node's file with --config"));
+            return config.load().config();
         } catch (ConfigException e) {
             throw new ParameterException(spec.commandLine(), Secrets.hide(String.valueOf(e.getMessage())), e);
         }

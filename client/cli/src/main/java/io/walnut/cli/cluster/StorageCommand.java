@@ -52,7 +52,8 @@ public abstract class StorageCommand implements Callable<Integer> {
         }
         int code = ExitCode.OK;
         if (needsLeader() && reports.values().stream().noneMatch(StorageReport::getLeader)) {
-            terminal.err().println("walnut: no leader has answered; see 'walnut cluster status'");
+            terminal.err()
+                    .println("walnut: no leader of release 0.4.0 or later has answered; see 'walnut cluster status'");
             code = ExitCode.UNAVAILABLE;
         }
         for (var member : reports.entrySet()) {
@@ -257,7 +258,7 @@ public abstract class StorageCommand implements Callable<Integer> {
                                             Printable.of(
                                                     "walnut: another copy of this cluster has written "
                                                             + report.getForeignObject()
-                                                            + ", so no pack is deleted; see docs/operate/runbooks.md, \"WalnutAlarmArchiveShared\"")));
+                                                            + ", which has stopped deletions; see docs/operate/runbooks.md, \"WalnutAlarmArchiveShared\"")));
             return print(
                     reports,
                     List.of("node", "folder", "owner", "needed_packs", "needed_bytes"),
@@ -289,7 +290,10 @@ public abstract class StorageCommand implements Callable<Integer> {
         Map<String, StorageReport> run(ClusterStorage cluster) throws IOException, InterruptedException {
             Map<String, StorageReport> reports = super.run(cluster);
             if (!yes) {
-                terminal.err().println("walnut: nothing was changed; repeat with --yes to give up the other copies");
+                terminal.err()
+                        .println(
+                                "walnut: nothing was changed; with --yes, archived records that only another copy has are deleted."
+                                        + " That copy may be the newer one: first make sure that this cluster has your latest records");
                 return reports;
             }
             Map<String, StorageReport> after = cluster.claimArchive();

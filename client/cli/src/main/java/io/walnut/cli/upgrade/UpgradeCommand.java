@@ -8,6 +8,7 @@ import io.walnut.cli.output.PrintingCommand;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.Admin;
 import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.explain.Answer;
@@ -18,6 +19,10 @@ import io.walnut.protocol.admin.v1.GetUpgradeStatusRequest;
 import io.walnut.protocol.admin.v1.PostponeUpgradeRequest;
 import io.walnut.protocol.admin.v1.UpgradeServiceGrpc;
 import io.walnut.protocol.admin.v1.UpgradeStatus;
+import io.walnut.protocol.v1.ClusterServiceGrpc;
+import io.walnut.protocol.v1.StatusRequest;
+import io.walnut.protocol.v1.StatusResponse;
+import io.walnut.text.Printable;
 import io.walnut.text.Secrets;
 import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
@@ -28,6 +33,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -113,6 +119,15 @@ public final class UpgradeCommand implements Runnable {
         @Override
         public Integer call() throws IOException {
             try (Walnut walnut = client.connect(terminal)) {
+                Optional<String> older = olderLeader(walnut.admin());
+                if (older.isPresent()) {
+                    terminal.err()
+                            .println(
+                                    Printable.of(
+                                            "walnut: the leader " + older.get()
+                                                    + " runs a release before 0.4.0, so no switch is scheduled, and you can still roll back to that release; see 'walnut upgrade check'"));
+                    return ExitCode.REFUSED;
+                }
                 UpgradeStatus status = ask(walnut.admin());
                 Map<String, @Nullable Object> fields = new LinkedHashMap<>();
                 fields.put("finalized", status.getStateVersion() >= status.getLatestVersion());
@@ -124,6 +139,23 @@ public final class UpgradeCommand implements Runnable {
                 fields.put("obstacle", status.getObstacle().isEmpty() ? null : status.getObstacle());
                 client.output().print(terminal, fields);
                 return ExitCode.OK;
+            }
+        }
+
+        /** To the client, a leader that lacks these calls would look like no leader at all. */
+        private static Optional<String> olderLeader(Admin admin) {
+            StatusRequest request = StatusRequest.getDefaultInstance();
+            StatusResponse any = admin.call(ClusterServiceGrpc.getStatusMethod(), request);
+            try {
+                return any.getMembersList().stream()
+                        .filter(member -> member.getId().equals(any.getLeaderId()))
+                        .map(leader ->
+                                admin.callAt(leader.getClientAddress(), ClusterServiceGrpc.getStatusMethod(), request))
+                        .filter(leader -> leader.getStateVersion() < StateVersion.OLDER_RELEASES_REFUSED)
+                        .map(StatusResponse::getNodeId)
+                        .findAny();
+            } catch (WalnutException e) {
+                return Optional.empty(); // the call itself waits for the next leader
             }
         }
 

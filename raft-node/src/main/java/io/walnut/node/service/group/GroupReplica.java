@@ -134,14 +134,17 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
         if (failure.getCause() instanceof ArchiveUnavailableException cause) {
             return ServiceException.archiveUnavailable("offset " + offset + " of log '" + log.name() + "'", cause);
         }
-        String message = "this node cannot read offset " + offset + " from its disk: " + failure.getMessage();
-        return failure.getCause() instanceof WalCorruptException || failure.getCause() instanceof AcceptedLossException
+        boolean accepted = failure.getCause() instanceof AcceptedLossException;
+        String message = "this node cannot read offset " + offset + (accepted ? ": " : " from its disk: ")
+                + failure.getMessage();
+        return failure.getCause() instanceof WalCorruptException || accepted
                 ? new ServiceException.Damaged(
                         message,
                         offset,
                         failure.endOffset,
                         nodeId,
-                        group.members().size())
+                        group.members().size(),
+                        accepted)
                 : ServiceException.of(Code.NODE_FAILED, message);
     }
 

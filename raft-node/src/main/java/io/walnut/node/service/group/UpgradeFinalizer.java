@@ -82,8 +82,13 @@ public final class UpgradeFinalizer {
 
     /** Switches to the latest version, even if the switch was postponed. */
     public Progress finalizeNow() throws ServiceException, SubmitException, InterruptedException {
-        upgrade.switchTo(
-                StateVersion.latest(), "cannot switch to version " + StateVersion.latest() + " of the state: ");
+        String context = "cannot switch to version " + StateVersion.latest() + " of the state: ";
+        leader.requireLeader();
+        Optional<String> obstacle = SupportedVersions.of(group, nodeId).obstacle(StateVersion.latest());
+        if (obstacle.isPresent() && group.logs().version() < StateVersion.latest() && !upgrade.isSwitching()) {
+            throw ServiceException.refused(context + obstacle.get());
+        }
+        upgrade.switchTo(StateVersion.latest(), context);
         return progress();
     }
 

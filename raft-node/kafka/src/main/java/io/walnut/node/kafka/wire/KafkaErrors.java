@@ -12,6 +12,9 @@ public final class KafkaErrors {
         if (failure.mayHaveBeenApplied()) {
             return Errors.REQUEST_TIMED_OUT;
         }
+        if (failure instanceof ServiceException.Damaged damaged && damaged.accepted) {
+            return Errors.CORRUPT_MESSAGE; // consumers report this error, but retry a storage error in silence
+        }
         return switch (failure.code()) {
             case INVALID_ARGUMENT -> Errors.INVALID_REQUEST;
             case LOG_NOT_FOUND -> Errors.UNKNOWN_TOPIC_OR_PARTITION;
