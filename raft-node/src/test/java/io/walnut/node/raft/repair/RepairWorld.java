@@ -26,6 +26,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.random.RandomGenerator;
+import java.util.stream.LongStream;
 import org.apache.ratis.server.protocol.TermIndex;
 
 /**
@@ -333,22 +334,33 @@ public final class RepairWorld implements World {
         return true;
     }
 
-    /** The limits of ADR 22 and {@link StorageMaintenance}: the member has forfeited its vote, or only a snapshot can fill its hole. */
+    /** The limits of ADR 22 and {@link StorageMaintenance}: the member has forfeited its vote, or no copy for its hole can be proved. */
     private boolean needsLeader(SimulatedMember member) {
         long hole = member.log.damage().firstFrom(member.applied() + 1);
         return switch (member.votingRule()) {
             case LOST_ENTRIES, MAY_LACK_ENTRIES -> true;
-            case DAMAGED_LOG_WITHOUT_COPY -> raft.members.stream().noneMatch(other -> hasCommitted(other, hole));
+            case DAMAGED_LOG_WITHOUT_COPY ->
+                raft.members.stream()
+                        .noneMatch(other -> termAt(other, hole) > 0
+                                && !Collections.disjoint(termsFrom(member, hole), termsFrom(other, hole)));
             default -> false;
         };
     }
 
-    private boolean hasCommitted(SimulatedMember member, long index) {
+    private static List<Long> termsFrom(SimulatedMember member, long index) {
+        return LongStream.range(index, member.log.wal().endLsn())
+                .map(at -> termAt(member, at))
+                .filter(term -> term > 0)
+                .boxed()
+                .toList();
+    }
+
+    /** Returns 0 if the member cannot read the entry. */
+    private static long termAt(SimulatedMember member, long index) {
         try {
-            return raft.history.isCommitted(
-                    TermIndex.valueOf(EntryTag.term(member.log.wal().tag(index)), index));
+            return EntryTag.term(member.log.wal().tag(index));
         } catch (WalException e) {
-            return false;
+            return 0;
         }
     }
 
