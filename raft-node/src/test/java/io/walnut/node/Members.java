@@ -72,7 +72,7 @@ public final class Members implements AutoCloseable {
 
     /** Returns the "client", "peer", "http", "kafka" or "rest" port of a node. */
     public int port(int n, String kind) {
-        return ports.get(PORT_KINDS.indexOf(kind) * count + n - 1);
+        return ports.get((n - 1) * PORT_KINDS.size() + PORT_KINDS.indexOf(kind));
     }
 
     String peers() {
