@@ -1,5 +1,8 @@
 package io.walnut.simulation;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import io.walnut.node.raft.repair.RepairWorld;
 import io.walnut.node.simulation.Simulation;
 import io.walnut.simulation.model.Coverage;
 import java.time.Duration;
@@ -9,56 +12,77 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.slf4j.LoggerFactory;
 
-/**
- * The program behind {@code .ci/simulate}. Its arguments are the minutes to run, and optionally the first seed. It prints one shrunk trace
- * for each rule that is broken.
- */
+/** The program behind {@code .ci/simulate}. It prints one shrunk trace for each rule that is broken. */
 public final class Simulate {
     /** A run of this length must have covered everything. */
     private static final double MINUTES_FOR_COVERAGE = 10;
 
+    private static final double SHARE_OF_REPAIR = 0.2;
+
     private Simulate() {}
 
+    /** The arguments are the minutes to run, and optionally the first seed. */
     public static void main(String[] args) {
         double minutes = Double.parseDouble(args[0]);
         long first = args.length > 1 ? Long.parseLong(args[1]) : System.currentTimeMillis();
+        boolean repeats = Long.getLong("walnut.seed") != null;
+        String world = System.getProperty("walnut.world", repeats ? "product" : "both");
+        double repairMinutes = switch (world) {
+            case "product" -> 0;
+            case "repair" -> minutes;
+            case "both" -> SHARE_OF_REPAIR * minutes;
+            default ->
+                throw new IllegalArgumentException("walnut.world is '" + world + "', expected product or repair");
+        };
+        ((Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME)).setLevel(Level.OFF);
         var coverage = new Coverage();
-        Simulation simulation = ProductWorld.simulation(coverage);
-        if (Long.getLong("walnut.seed") != null) {
-            simulation.check(LongStream.empty());
+        Simulation product = ProductWorld.simulation(coverage);
+        var repair = new Simulation(RepairWorld::new, RepairWorld.STEPS);
+        if (repeats) {
+            (world.equals("repair") ? repair : product).check(LongStream.empty());
             return;
         }
+        boolean passed = repairMinutes == 0 || run("repair", repair, first, repairMinutes);
+        if (minutes > repairMinutes) {
+            passed &= run("product", product, first, minutes - repairMinutes);
+            List<String> missing = Stream.concat(coverage.pairs(false).stream(), coverage.missingCommands().stream())
+                    .toList();
+            System.out.println(
+                    coverage.pairs(true).size() + " pairs of features met in one log; not covered: " + missing);
+            passed &= missing.isEmpty() || minutes < MINUTES_FOR_COVERAGE;
+        }
+        System.exit(passed ? 0 : 1);
+    }
+
+    private static boolean run(String world, Simulation simulation, long first, double minutes) {
         Map<String, Integer> failures = new TreeMap<>();
         Duration simulated = Duration.ZERO;
         long steps = 0;
         long seed = first;
         long begin = System.nanoTime();
-        for (;
-                System.nanoTime() - begin < minutes * 60e9
-                        && (failures.isEmpty() || !Boolean.getBoolean("walnut.first-failure"));
-                seed++) {
-            Simulation.Run run = simulation.run(seed);
+        while (System.nanoTime() - begin < minutes * 60e9
+                && (failures.isEmpty() || !Boolean.getBoolean("walnut.first-failure"))) {
+            Simulation.Run run = simulation.run(seed++);
             steps += run.steps().size();
             simulated = simulated.plus(run.simulated());
             if (run.failure() != null && failures.merge(run.rule(), 1, Integer::sum) == 1) {
                 Simulation.Run shrunk = simulation.shrink(run);
-                System.out.println(shrunk.report());
+                System.out.println("-Dwalnut.world=" + world + " " + shrunk.report());
                 shrunk.failure().printStackTrace(System.out);
             }
         }
-        List<String> missing = Stream.concat(coverage.pairs(false).stream(), coverage.missingCommands().stream())
-                .toList();
         System.out.printf(
                 Locale.ROOT,
-                "%,d seeds from %d, %,d steps, %.1f simulated years in %.0f s%n",
+                "%s: %,d seeds from %d, %,d steps, %.1f simulated years in %.0f s; failed seeds by rule: %s%n",
+                world,
                 seed - first,
                 first,
                 steps,
-                simulated.toHours() / 24 / 365.25,
-                (System.nanoTime() - begin) / 1e9);
-        System.out.println(coverage.pairs(true).size() + " pairs of features met in one log; not covered: " + missing);
-        System.out.println("failed seeds by rule: " + failures);
-        System.exit(failures.isEmpty() && (missing.isEmpty() || minutes < MINUTES_FOR_COVERAGE) ? 0 : 1);
+                simulated.toHours() / 24.0 / 365.25,
+                (System.nanoTime() - begin) / 1e9,
+                failures);
+        return failures.isEmpty();
     }
 }

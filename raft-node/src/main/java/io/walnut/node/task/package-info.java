@@ -1,4 +1,4 @@
-/** Runs work that must survive exceptions or interrupts. Depends on no other package of the node. */
+/** Provides clocks and threads, and runs work that must survive exceptions or interrupts. Depends on no other package of the node. */
 @NullMarked
 package io.walnut.node.task;
 

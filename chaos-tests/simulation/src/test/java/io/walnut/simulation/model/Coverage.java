@@ -39,6 +39,7 @@ public final class Coverage {
     public List<String> missingCommands() {
         return Stream.of(Command.class.getPermittedSubclasses())
                 .filter(kind -> !commands.contains(kind))
+                .filter(kind -> !kind.equals(Command.Alter.class)) // only LogStore writes it
                 .map(Class::getSimpleName)
                 .toList();
     }
