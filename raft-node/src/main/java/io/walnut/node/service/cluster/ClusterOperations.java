@@ -14,7 +14,6 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.StateVersion;
-import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -28,6 +27,7 @@ import org.jspecify.annotations.Nullable;
 /** Describes this node and its group. No operation needs a leader. Thread-safe. */
 public final class ClusterOperations {
     private final RaftGroupNode group;
+    private final LeadershipView leadership;
     private final MemberReports reports;
     private final NodeConfig config;
     private final String version;
@@ -63,12 +63,13 @@ public final class ClusterOperations {
     public record SegmentRun(String kind, long fromLsn, long toLsn, long bytes, int files) {}
 
     public ClusterOperations(
-            RaftGroupNode group, MemberReports reports, NodeConfig config, String version, InstantSource clock) {
+            RaftGroupNode group, MemberReports reports, NodeConfig config, String version, Environment environment) {
+        this.leadership = new LeadershipView(new RatisMember(group, environment));
         this.group = group;
         this.reports = reports;
         this.config = config;
         this.version = version;
-        this.startedMs = clock.millis();
+        this.startedMs = environment.millis();
     }
 
     /** Returns the members, for the node's own use or for a caller that is authorized for {@link ServiceOperation#STATUS}. */
@@ -80,7 +81,7 @@ public final class ClusterOperations {
     }
 
     public LeadershipView leadership() {
-        return new LeadershipView(new RatisMember(group, Environment.system()));
+        return leadership;
     }
 
     /** Never waits for the disk or the network. */
