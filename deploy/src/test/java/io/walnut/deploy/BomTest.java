@@ -20,7 +20,7 @@ class BomTest {
         for (String module : texts(".", "modules/module")) {
             libraries.addAll(texts(module, "artifactId"));
         }
-        libraries.removeAll(List.of("walnut-bom", "walnut-deploy"));
+        libraries.removeAll(List.of("walnut-bom", "walnut-deploy", "walnut-simulation"));
 
         assertThat(texts("client/bom", "dependencyManagement/dependencies/dependency/artifactId"))
                 .containsExactlyInAnyOrderElementsOf(libraries);

@@ -18,8 +18,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import org.jspecify.annotations.NullUnmarked;
 
 /** Gives the simulation the code behind the backup commands, on a directory. */
+@NullUnmarked
 public final class BackupLocation {
     private final Archive archive;
 

@@ -89,8 +89,9 @@ public final class KafkaClients implements Activity {
                 consumer.readToEnd(own, log);
                 if (!log.sealed && log.writerEpoch == Command.NO_EPOCH) {
                     // The first transaction may find that its id has expired.
+                    boolean wrote = stream.write(own, log.name);
                     boolean works = idempotent.produce(own, log.name)
-                            && (stream.write(own, log.name) || stream.write(own, log.name))
+                            && (wrote || stream.write(own, log.name))
                             && stream.end(own, true);
                     check(
                             works || log.sealed,

@@ -23,8 +23,10 @@ import org.apache.kafka.common.requests.RequestContext;
 import org.apache.kafka.common.requests.RequestHeader;
 import org.apache.kafka.common.security.auth.KafkaPrincipal;
 import org.apache.kafka.common.security.auth.SecurityProtocol;
+import org.jspecify.annotations.NullUnmarked;
 
 /** Calls Kafka's handlers as {@link KafkaConnection} does. Requests and responses pass through their encodings. */
+@NullUnmarked
 public final class SocketlessPort {
     private final Apis apis = new Apis();
 
