@@ -2,6 +2,7 @@ package io.walnut.node.kafka;
 
 import static io.walnut.testing.Await.await;
 
+import com.google.common.collect.Maps;
 import io.walnut.client.Walnut;
 import io.walnut.node.Members;
 import java.nio.file.Path;
@@ -34,14 +35,17 @@ public final class KafkaCluster implements AutoCloseable {
                 .withPort("rest")
                 .with("cluster.id", "kafka-test")
                 .with("raft.election-timeout", "3s");
-        settings.forEach(members::with);
-        members.startAll(directory);
+        for (int n = 1; n <= size; n++) {
+            start(n);
+        }
+        awaitReady();
         this.walnut = members.client().build();
     }
 
     public void start(int n) throws Exception {
-        settings.forEach(members::with); // a test may have changed them
-        members.start(n, members.config(n, directory, Map.of()));
+        // A test may have changed or removed settings since the last start.
+        members.start(
+                n, members.config(n, directory, Maps.transformValues(settings, value -> value.replace("{n}", "" + n))));
     }
 
     /** Closes a node without handing over its leadership. */
