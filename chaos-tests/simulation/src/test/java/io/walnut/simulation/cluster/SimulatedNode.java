@@ -146,7 +146,9 @@ public final class SimulatedNode {
     }
 
     public void takeSnapshot(boolean clean) throws IOException {
-        disk.takeSnapshot(member.state, member.applied, clean);
+        if (member.applied >= 0) { // as in a real node
+            disk.takeSnapshot(member.state, member.applied, clean);
+        }
     }
 
     /** Returns false unless this is a running follower that is behind the leader. */
