@@ -887,7 +887,6 @@
         <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
         <excludedTestTags>none</excludedTestTags>
         <testTimeout>2 h</testTimeout>
-        <surefire.brief.args/>
         <testRunTimeoutSeconds>14400</testRunTimeoutSeconds>
       </properties>
     </profile>
@@ -908,7 +907,6 @@
         <includedTestTags>ratis</includedTestTags>
         <quietTests>false</quietTests>
         <testTimeout>2 h</testTimeout>
-        <surefire.brief.args/>
         <testRunTimeoutSeconds>14400</testRunTimeoutSeconds>
       </properties>
       <build>

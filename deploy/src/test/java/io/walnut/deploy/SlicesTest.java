@@ -10,7 +10,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.regex.Pattern;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -60,15 +59,6 @@ class SlicesTest {
         String suites = find("<ratis.suites>([^<]*)", Files.readString(Path.of("../raft-node/pom.xml")))
                 .getFirst();
         assertThat(names("ratis")).containsExactlyInAnyOrderElementsOf(find("(\\w+)", suites));
-    }
-
-    @Test
-    void noPartOfTheDamageCombinationsIsLeftOut() {
-        List<String> parts = find("-Dwalnut.part=(\\S+)", slices);
-        assertThat(parts)
-                .isEqualTo(IntStream.rangeClosed(1, parts.size())
-                        .mapToObj(n -> n + "/" + parts.size())
-                        .toList());
     }
 
     @Test

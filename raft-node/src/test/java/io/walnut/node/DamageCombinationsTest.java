@@ -18,14 +18,10 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.apache.ratis.server.impl.ElectionPause;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -34,12 +30,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Goes through the combinations of where one acknowledged record is good, damaged or missing on three members, what each knows about
- * it, and which member is down. Whenever one good copy exists, it survives. Appends go on whenever a running member has the record or
+ * Tries, with real elections, the hardest combinations of where one acknowledged record is good, damaged or missing on three members,
+ * what each knows about it, and which member is down. {@code RepairWorld} tries the others.
+ *
+ * <p>Whenever one good copy exists, it survives. Appends go on whenever a running member has the record or
  * has applied it; without that, nothing says which offsets later records get.
  *
  * <p>A case names the {@link Stage} of n1, n2 and n3. A {@code *} means that the record is damaged there, and {@code **} that its
@@ -130,74 +127,12 @@ class DamageCombinationsTest {
                 // No leader can be elected before the repair, or no repair is possible without a leader.
                 "AHEAD* AHEAD* STORED",
                 "STORED* STORED* STORED",
-                "SNAPSHOT* AHEAD* STORED n3-down"
+                "SNAPSHOT* AHEAD* STORED n3-down",
+                // Every copy is damaged, and no member has applied the record.
+                "COMMITTED* STORED* MISSING"
             })
     void aHardCase(String text) throws Exception {
         check(Case.parse(text));
-    }
-
-    @Tag("slow")
-    @ParameterizedTest(name = "{0}")
-    @MethodSource("cases")
-    void everyCase(Case one) throws Exception {
-        check(one);
-    }
-
-    /** {@code -Dwalnut.cases=REGEX} selects some, and {@code -Dwalnut.part=2/8} the second of every eight. */
-    static Stream<Case> cases() {
-        Set<Case> cases = new LinkedHashSet<>();
-        List<Copy> early = copies(Stage.MISSING, Stage.STORED, Stage.COMMITTED);
-        for (Copy first : early) {
-            for (Copy second : early) {
-                for (Copy third : early) {
-                    List<Copy> copies = List.of(first, second, third);
-                    if (isSorted(copies) && second.stage.hasRecord()) { // a majority has acknowledged the record
-                        addAtRest(copies, cases);
-                    }
-                }
-            }
-        }
-        List<Copy> late = copies(Stage.AHEAD, Stage.SNAPSHOT);
-        for (Copy first : late) {
-            for (Copy second : late) {
-                for (Copy third : copies(Stage.EMPTY, Stage.STALE, Stage.MISSING, Stage.STORED, Stage.COMMITTED)) {
-                    for (int flips = first.flips; flips <= first.flips * (1 + second.flips); flips++) {
-                        List<Copy> copies = List.of(new Copy(first.stage, flips), second, third);
-                        IntStream.rangeClosed(0, 2).forEach(down -> cases.add(new Case(copies, true, down)));
-                        if (isSorted(List.of(first, second))) {
-                            addAtRest(copies, cases);
-                        }
-                    }
-                }
-            }
-        }
-        // A member with an empty disk never counts towards a majority.
-        cases.removeIf(one -> one.of(3).stage == Stage.EMPTY && (one.down == 1 || one.down == 2));
-        String wanted = System.getProperty("walnut.cases", ".*");
-        String[] part = System.getProperty("walnut.part", "1/1").split("/", 2);
-        List<Case> all = List.copyOf(cases);
-        return IntStream.iterate(Integer.parseInt(part[0]) - 1, i -> i < all.size(), i -> i + Integer.parseInt(part[1]))
-                .mapToObj(all::get)
-                .filter(one -> one.toString().matches(wanted));
-    }
-
-    private static List<Copy> copies(Stage... stages) {
-        return Stream.of(stages)
-                .flatMap(stage ->
-                        IntStream.rangeClosed(0, stage.hasRecord() ? 1 : 0).mapToObj(flips -> new Copy(stage, flips)))
-                .toList();
-    }
-
-    /** Members that start together are interchangeable, so one order is enough. */
-    private static boolean isSorted(List<Copy> copies) {
-        return copies.equals(copies.stream()
-                .sorted(Comparator.comparing(Copy::stage).thenComparingInt(Copy::flips))
-                .toList());
-    }
-
-    private static void addAtRest(List<Copy> copies, Set<Case> cases) {
-        cases.add(new Case(copies, false, 0));
-        copies.forEach(copy -> cases.add(new Case(copies, false, copies.indexOf(copy) + 1)));
     }
 
     private void check(Case one) throws Exception {
