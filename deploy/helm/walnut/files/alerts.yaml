@@ -234,6 +234,15 @@ groups:
           summary: Another copy of the cluster has used its archive.
           description: Member {{ $labels.member }} deletes no packs. Check that the cluster runs on its newest data directories.
           runbook_url: docs/operate/runbooks.md#walnutalarmarchiveshared
+      - alert: WalnutAlarmErasure
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="erasure"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Removed records may not be erased in time.
+          description: The log of member {{ $labels.member }} says what keeps them in its files.
+          runbook_url: docs/operate/runbooks.md#walnutalarmerasure
       - alert: WalnutAlarmHeap
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="heap"}) > 0
         for: 5m

@@ -151,11 +151,52 @@ public record ClusterStatus(
      * @param unneededBytes the part of them before the oldest record of any log, which later snapshots release
      * @param oldestLog the log with the oldest record, which keeps segments until they are cleaned; empty if no log has records
      */
-    public record Disk(long walBytes, long unneededBytes, long freeBytes, String oldestLog) {
+    public record Disk(long walBytes, long unneededBytes, long freeBytes, String oldestLog, Contents contents) {
+        /** Creates the use of a disk whose contents are unknown. */
+        public Disk(long walBytes, long unneededBytes, long freeBytes, String oldestLog) {
+            this(walBytes, unneededBytes, freeBytes, oldestLog, Contents.of(DiskUse.getDefaultInstance()));
+        }
+
         static Disk of(DiskUse disk) {
-            return new Disk(disk.getWalBytes(), disk.getUnneededBytes(), disk.getFreeBytes(), disk.getOldestLog());
+            return new Disk(
+                    disk.getWalBytes(),
+                    disk.getUnneededBytes(),
+                    disk.getFreeBytes(),
+                    disk.getOldestLog(),
+                    Contents.of(disk));
         }
     }
+
+    /**
+     * Estimates of what a node's sealed segments hold. All are 0 until the node has measured them, and for a node before release 0.4.0.
+     *
+     * @param liveBytes the live records, with their headers
+     * @param reclaimableBytes the dead bytes and the padding that the cleaner would free if it were asked to
+     * @param dueBytes the part of them that its next round frees
+     * @param largestLogs those of the ten largest logs that the caller may see, largest first
+     */
+    public record Contents(
+            long liveBytes,
+            long deadBytes,
+            long paddingBytes,
+            long reclaimableBytes,
+            long dueBytes,
+            List<LogSize> largestLogs) {
+        static Contents of(DiskUse disk) {
+            return new Contents(
+                    disk.getLiveBytes(),
+                    disk.getDeadBytes(),
+                    disk.getPaddingBytes(),
+                    disk.getReclaimableBytes(),
+                    disk.getDueBytes(),
+                    disk.getLargestLogsList().stream()
+                            .map(log -> new LogSize(log.getName(), log.getBytes()))
+                            .toList());
+        }
+    }
+
+    /** The size of a log's live records that are not archived. */
+    public record LogSize(String name, long bytes) {}
 
     /** Reads a serialized answer of the gRPC call {@code Status}. */
     public static ClusterStatus parse(byte[] answer) throws IOException {

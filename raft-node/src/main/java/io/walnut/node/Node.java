@@ -301,6 +301,7 @@ public final class Node implements AutoCloseable {
                 .withMaxPendingBytes(2 * config.limits().inFlightBytes())
                 .withSegmentBytes(config.segmentBytes())
                 .withOpenSegments(config.openSegments())
+                .withEraseWithin(config.eraseWithin())
                 .withSnapshots(new RaftOptions.Snapshots(
                         config.snapshot().everyBytes(),
                         config.snapshot().every(),

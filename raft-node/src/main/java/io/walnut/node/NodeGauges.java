@@ -129,6 +129,17 @@ final class NodeGauges {
         metrics.gauge(Metric.WALNUT_WAL_DAMAGED_PLACES, group.storage()::damagedPlaces);
         metrics.gauge(Metric.WALNUT_WAL_LOST_RANGES, group.storage()::lostRanges);
         metrics.gauge(
+                Metric.WALNUT_WAL_LIVE_BYTES,
+                () -> group.storage().spaceUse().segments().liveBytes());
+        metrics.gauge(
+                Metric.WALNUT_WAL_DEAD_BYTES,
+                () -> group.storage().spaceUse().segments().deadBytes());
+        metrics.gauge(
+                Metric.WALNUT_WAL_PADDING_BYTES,
+                () -> group.storage().spaceUse().segments().paddingBytes());
+        metrics.counter(
+                Metric.WALNUT_WAL_REWRITTEN_BYTES_TOTAL, () -> group.storage().rewrittenBytes());
+        metrics.gauge(
                 Metric.WALNUT_WAL_REPAIRED_ENTRIES,
                 () -> group.storage().progress().repairedEntries());
         metrics.gauge(Metric.WALNUT_RAFT_SNAPSHOT_INDEX, () -> group.status().snapshotIndex());

@@ -5,13 +5,17 @@ import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.client.ClusterStatus;
+import io.walnut.client.LogAppend;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.StorageCluster.Hash;
 import io.walnut.node.raft.GroupDirectories;
 import io.walnut.node.raft.Rot;
+import io.walnut.node.raft.repair.StorageMaintenance;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -71,6 +75,69 @@ class CleanerTest {
             cluster.record(2, "quiet", 30).flip();
             cluster.start(1, 2, 3);
             cluster.restartEmpty(3); // the snapshot that it needs is cleaned, and damaged at first
+            cluster.assertHeals(hash);
+        }
+    }
+
+    @Test
+    void singleAppendsLoseTheirPaddingAndAFollowerStillGetsThem() throws Exception {
+        try (StorageCluster cluster = new StorageCluster(directory)) {
+            cluster.walnut.createLog("quiet");
+            cluster.settle();
+            cluster.stop(3);
+            cluster.awaitReady();
+            for (int i = 0; i < 500; i++) {
+                cluster.walnut.append("quiet", Record.of(new byte[100]));
+            }
+            cluster.snapshot();
+            Hash hash = cluster.hash();
+
+            assertWhole(cluster.clean());
+            ClusterStatus.Contents contents =
+                    cluster.walnut.status().disk().orElseThrow().contents();
+            assertThat(contents.paddingBytes() + contents.deadBytes())
+                    .as("of a small last segment")
+                    .isLessThan(20_000);
+            assertThat(contents.liveBytes()).isBetween(500 * 100L, 500 * 250L + 2 * 8_192);
+            assertThat(contents.largestLogs()).containsExactly(new ClusterStatus.LogSize("quiet", 500 * 104));
+
+            cluster.stop(1, 2);
+            cluster.start(1, 2, 3);
+            cluster.awaitReady();
+            assertThat(cluster.hash()).isEqualTo(hash);
+            assertThat(Rot.files(cluster.group(3).resolve("snapshots"), ""))
+                    .as("it needed no snapshot")
+                    .isEmpty();
+        }
+    }
+
+    @Test
+    void aLiveRecordDoesNotKeepItsEntryAndMembersThatCleanedDifferentlyRepairEachOther() throws Exception {
+        try (StorageCluster cluster = new StorageCluster(directory)) {
+            cluster.walnut.createLog("quiet");
+            cluster.walnut.createLog("busy");
+            for (int i = 0; i < 20; i++) {
+                cluster.walnut.appendAll(List.of(
+                        LogAppend.to("busy", Record.of(new byte[BUSY_BYTES])),
+                        LogAppend.to("quiet", Record.of(("<quiet:" + i + ">").getBytes(StandardCharsets.UTF_8)))));
+            }
+            cluster.snapshot();
+            cluster.walnut.trim("busy", 20);
+            Hash hash = cluster.hash();
+            cluster.settle();
+
+            StorageMaintenance first = cluster.member(1).storage();
+            first.clean();
+            await("n1 has cleaned", () -> !first.progress().busy());
+            assertThat(first.progress().freedBytes()).isGreaterThan(20L * BUSY_BYTES);
+
+            cluster.stop(1, 2, 3);
+            cluster.record(2, "quiet", 7).flip();
+            cluster.record(3, "quiet", 7).flip();
+            cluster.start(1, 2, 3);
+            cluster.assertHeals(hash);
+
+            cluster.record(1, "quiet", 12).flip();
             cluster.assertHeals(hash);
         }
     }

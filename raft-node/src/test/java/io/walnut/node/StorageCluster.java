@@ -42,6 +42,8 @@ final class StorageCluster implements AutoCloseable {
     /** For the nodes that are started from now on. */
     long heapBatches = IndexMaintenance.HEAP_BATCHES;
 
+    Map<String, String> settings = Map.of();
+
     record Hash(long records, long high, long low) {
         static Hash of(HashResponse answer) {
             return new Hash(answer.getRecords(), answer.getHigh(), answer.getLow());
@@ -71,7 +73,7 @@ final class StorageCluster implements AutoCloseable {
 
     void start(int... nodes) throws Exception {
         for (int n : nodes) {
-            members.start(n, members.config(n, directory, Map.of()));
+            members.start(n, members.config(n, directory, settings));
         }
     }
 

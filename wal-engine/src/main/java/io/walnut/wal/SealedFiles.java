@@ -65,4 +65,25 @@ public interface SealedFiles {
      *     replaced during the call
      */
     OptionalLong replace(LsnRange lsns, Source records, @Nullable String damage) throws IOException;
+
+    /**
+     * Like {@link #replace}, but small records share batches of up to 4 KiB, which saves about 50 bytes for each. Damage always affects a whole
+     * batch.
+     */
+    default OptionalLong pack(LsnRange lsns, Source records) throws IOException {
+        return replace(lsns, records, null);
+    }
+
+    /**
+     * Estimates, from a sample of its batches, how many bytes of a segment fill up the last blocks of writes. Returns 0 if the segment has left
+     * the log or cannot be read.
+     */
+    default long paddingBytes(Part segment) {
+        return 0;
+    }
+
+    /** Returns true if appends have written the file of a segment, and false if it is or may be a replacement. */
+    default boolean isOriginal(Part segment) {
+        return false;
+    }
 }

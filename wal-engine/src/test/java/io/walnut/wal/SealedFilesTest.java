@@ -49,9 +49,10 @@ class SealedFilesTest {
     }
 
     @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void aPowerCutAtAnyStepLeavesTheOldSegmentsOrTheNewOne(boolean quarantines) throws Exception {
-        List<String> kept = Stream.of(1, 4, 6, 7, 8).map(ALL::get).toList();
+    @ValueSource(strings = {"replace", "quarantine", "pack"})
+    void aPowerCutAtAnyStepLeavesTheOldSegmentsOrTheNewOne(String how) throws Exception {
+        boolean quarantines = how.equals("quarantine");
+        List<String> kept = Stream.of(1, 3, 4, 6, 7, 8).map(ALL::get).toList();
         boolean done = false;
         for (int step = 1; !done; step++) {
             FaultyStorage storage = new FaultyStorage();
@@ -61,11 +62,12 @@ class SealedFilesTest {
                 for (int twice = 0;
                         twice < 2;
                         twice++) { // the second time, the old file has an id above that of the tail
-                    assertThat(wal.sealedFiles()
-                                    .replace(
-                                            new LsnRange(0, 6),
-                                            lsn -> lsn > 4 ? null : wal.read(lsn <= 1 ? 1 : 4),
-                                            quarantines ? "why" : null))
+                    var lsns = new LsnRange(0, 6);
+                    SealedFiles.Source some = lsn -> lsn > 4 ? null : wal.read(lsn <= 1 ? 1 : Math.max(3, lsn));
+                    assertThat(
+                                    how.equals("pack")
+                                            ? wal.sealedFiles().pack(lsns, some)
+                                            : wal.sealedFiles().replace(lsns, some, quarantines ? "why" : null))
                             .hasValue(6);
                 }
                 done = true;
@@ -81,6 +83,32 @@ class SealedFilesTest {
                             .isEqualTo(quarantines && found.equals(kept));
                 }
             }
+        }
+    }
+
+    @Test
+    void packingRemovesThePaddingThatASampleHasPredicted() throws Exception {
+        var random = new Random(1);
+        try (Wal wal = Wal.open(new FaultyStorage(), Logs.inline().withSizes(4 << 20, 8 << 10, 64 << 10))) {
+            for (int i = 0; i < 500; i++) {
+                wal.append(Logs.batch("x".repeat(random.nextInt(i % 10 == 0 ? 6_000 : 200))));
+            }
+            wal.roll();
+            List<String> contents = Logs.contents(wal);
+            SealedFiles files = wal.sealedFiles();
+            Part padded = files.parts().getFirst();
+            long padding = files.paddingBytes(padded);
+            assertThat(files.isOriginal(padded)).isTrue();
+
+            assertThat(files.pack(padded.lsns(), wal::read)).hasValue(500);
+
+            Part packed = files.parts().getFirst();
+            assertThat(padded.bytes() - packed.bytes()).isCloseTo(padding, Assertions.withinPercentage(5));
+            assertThat(files.paddingBytes(packed)).isZero();
+            assertThat(files.isOriginal(packed)).isFalse();
+            assertThat(Logs.contents(wal)).isEqualTo(contents);
+            wal.truncateAfter(254);
+            assertThat(Logs.contents(wal)).isEqualTo(contents.subList(0, 255));
         }
     }
 

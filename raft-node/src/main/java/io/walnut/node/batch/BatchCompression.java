@@ -77,6 +77,9 @@ public final class BatchCompression {
      * the reader must verify.
      */
     public static PlainBatch expand(ByteBuffer stored, int storedCrc32c) throws IOException {
+        if (SparseBatch.isIn(stored)) {
+            return new SparseBatch(stored, storedCrc32c).expand();
+        }
         if (!isKafkaBatch(stored)) {
             return new PlainBatch(decompress(stored), storedCrc32c);
         }
@@ -88,7 +91,7 @@ public final class BatchCompression {
                 .decode(stored, LARGEST_BYTES);
     }
 
-    private static ByteBuffer decompress(ByteBuffer stored) throws IOException {
+    static ByteBuffer decompress(ByteBuffer stored) throws IOException {
         if (stored.remaining() < HEADER_BYTES || stored.get(stored.position()) != 0) {
             return stored;
         }

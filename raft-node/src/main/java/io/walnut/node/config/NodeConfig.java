@@ -1,6 +1,7 @@
 package io.walnut.node.config;
 
 import io.walnut.units.ByteSize;
+import io.walnut.units.TimeSpan;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -21,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param cursorsInMetrics number of cursors whose lag has series of its own
  * @param segmentBytes size of a segment file of the WAL
  * @param openSegments sealed segments that the WAL keeps open
+ * @param eraseWithin time within which removed records leave the files and the archive; zero for no deadline
  * @param electionTimeout shortest time without a leader after which a node stands for election
  * @param finalizeAfter how long all members support a newer version of the state before the leader switches to it
  * @param catchUpBytes bytes per second for all readers that are far behind the end of their log; 0 for no limit
@@ -41,6 +43,7 @@ public record NodeConfig(
         KafkaConfig kafka,
         long segmentBytes,
         int openSegments,
+        Duration eraseWithin,
         Limits limits,
         Heap heap,
         Append append,
@@ -157,6 +160,7 @@ public record NodeConfig(
                 KafkaConfig.of(values),
                 get(values, Settings.SEGMENT_SIZE),
                 get(values, Settings.OPEN_SEGMENTS),
+                get(values, Settings.ERASE_WITHIN),
                 new Limits(
                         Math.toIntExact(get(values, Settings.RECORD_SIZE)),
                         Math.toIntExact(get(values, Settings.BATCH_SIZE)),
@@ -232,6 +236,13 @@ public record NodeConfig(
         checkOrder("limits.batch-size", limits.batchBytes(), "limits.entry-size", limits.entryBytes());
         checkOrder("limits.entry-size", limits.entryBytes(), "limits.in-flight-size", limits.inFlightBytes());
         checkOrder("limits.entry-size", 2L * limits.entryBytes(), "wal.segment-size", segmentBytes);
+        if (tierStore.isPresent()
+                && eraseWithin.isPositive()
+                && eraseWithin.dividedBy(2).compareTo(tier.deleteDelay()) < 0) {
+            throw new ConfigException("storage.erase-within: found " + TimeSpan.print(eraseWithin)
+                    + ", expected at least twice tier.delete-delay, which is " + TimeSpan.print(tier.deleteDelay())
+                    + "; raise the first, or lower the second");
+        }
     }
 
     private static void checkOrder(String lowKey, long low, String highKey, long high) throws ConfigException {

@@ -122,6 +122,11 @@ final class Settings {
             "1d",
             duration(Duration.ofSeconds(1), Duration.ofDays(3650)),
             "time without appends after which a log forgets a producer that has no name");
+    static final Setting<Duration> ERASE_WITHIN = new Setting<>(
+            "storage.erase-within",
+            "0s",
+            zeroOrDuration(Duration.ofSeconds(10), Duration.ofDays(3650)),
+            "time within which removed records leave the files and the archive; 0s for no deadline");
     static final Setting<Duration> FINALIZE_AFTER = new Setting<>(
             "upgrade.finalize-after",
             "1d",
@@ -363,6 +368,7 @@ final class Settings {
             KAFKA_RACK,
             SEGMENT_SIZE,
             OPEN_SEGMENTS,
+            ERASE_WITHIN,
             RECORD_SIZE,
             BATCH_SIZE,
             ENTRY_SIZE,
@@ -533,6 +539,12 @@ final class Settings {
     private static Function<String, Long> zeroOrBytes(long min, long max) {
         return text ->
                 ByteSize.parse(text) == 0 ? Long.valueOf(0) : bytes(min, max).apply(text);
+    }
+
+    private static Function<String, Duration> zeroOrDuration(Duration min, Duration max) {
+        return text -> text.equals("0") || TimeSpan.parse(text).isZero()
+                ? Duration.ZERO
+                : duration(min, max).apply(text);
     }
 
     private static Function<String, Duration> duration(Duration min, Duration max) {

@@ -1,5 +1,6 @@
 package io.walnut.node.config;
 
+import com.google.common.collect.Comparators;
 import java.time.Duration;
 import java.util.Map;
 
@@ -18,7 +19,8 @@ public record TierConfig(
         long cacheBytes,
         long scrubRate,
         Duration scrubInterval,
-        boolean copyInherited) {
+        boolean copyInherited,
+        Duration eraseWithin) {
     static TierConfig of(Map<String, Found> values) throws ConfigException {
         long heapBytes = Runtime.getRuntime().maxMemory();
         return new TierConfig(
@@ -31,6 +33,13 @@ public record TierConfig(
                 Math.min(NodeConfig.get(values, Settings.TIER_CACHE_SIZE), heapBytes / 12),
                 NodeConfig.get(values, Settings.TIER_SCRUB_RATE),
                 NodeConfig.get(values, Settings.TIER_SCRUB_INTERVAL),
-                NodeConfig.get(values, Settings.TIER_COPY_INHERITED));
+                NodeConfig.get(values, Settings.TIER_COPY_INHERITED),
+                NodeConfig.get(values, Settings.ERASE_WITHIN));
+    }
+
+    /** Returns the length of some intervals, or less if that would take up much of {@code eraseWithin}. */
+    public Duration pause(int intervals) {
+        Duration usual = interval.multipliedBy(intervals);
+        return eraseWithin.isZero() ? usual : Comparators.min(usual, eraseWithin.dividedBy(32));
     }
 }

@@ -2,9 +2,7 @@ package io.walnut.node.explain;
 
 import io.walnut.client.ClusterStatus;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
@@ -164,41 +162,6 @@ public final class Questions {
     }
 
     public static Answer disk(ClusterView now) {
-        List<String> reasons = new ArrayList<>();
-        now.ids().forEach(id -> reasons.addAll(now.diskProblems(id)));
-        List<String> failing =
-                now.ids().stream().filter(id -> !now.diskProblems(id).isEmpty()).toList();
-        now.answers()
-                .forEach((id, member) -> reasons.add(member.disk()
-                        .map(disk -> id + " has " + size(disk.walBytes()) + " in segments and " + size(disk.freeBytes())
-                                + " free"
-                                + (disk.unneededBytes() == 0
-                                        ? ""
-                                        : "; no log needs " + size(disk.unneededBytes())
-                                                + ", which later snapshots release"))
-                        .orElse(id
-                                + " does not report the use of its disk; it is starting, or runs an older version")));
-        now.answers().values().stream()
-                .max(Comparator.comparingLong(ClusterStatus::appliedIndex))
-                .flatMap(ClusterStatus::disk)
-                .map(ClusterStatus.Disk::oldestLog)
-                .ifPresent(
-                        log -> reasons.add(
-                                log.isEmpty()
-                                        ? "no log has records, or the log with the oldest one is hidden from you"
-                                        : "log '" + log
-                                                + "' keeps the oldest segment that is needed, and the cleaner shrinks segments that are"
-                                                + " mostly dead; to free more space, trim logs or limit them with 'walnut log alter'"));
-        return new Answer(
-                failing.isEmpty(),
-                failing.isEmpty()
-                        ? "all disks work and have free space"
-                        : "needs attention: " + String.join(", ", failing),
-                reasons);
-    }
-
-    private static String size(long bytes) {
-        int unit = bytes >= 1L << 30 ? 3 : bytes >= 1L << 20 ? 2 : 1;
-        return String.format(Locale.ROOT, "%.1f %ciB", bytes / Math.pow(1024, unit), " KMG".charAt(unit));
+        return DiskAnswer.of(now);
     }
 }

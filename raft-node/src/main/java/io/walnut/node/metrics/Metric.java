@@ -72,6 +72,7 @@ public enum Metric {
     WALNUT_ALARMS_ARCHIVE(ALARMS, GAUGE, "Members with the alarm archive."),
     WALNUT_ALARMS_ARCHIVE_DAMAGE(ALARMS, GAUGE, "Members with the alarm archive-damage."),
     WALNUT_ALARMS_ARCHIVE_SHARED(ALARMS, GAUGE, "Members with the alarm archive-shared."),
+    WALNUT_ALARMS_ERASURE(ALARMS, GAUGE, "Members with the alarm erasure."),
     WALNUT_ALARMS_HEAP(ALARMS, GAUGE, "Members with the alarm heap."),
 
     WALNUT_APPEND_DURATION_SECONDS(APPENDS, HISTOGRAM, "Time from the arrival of an append to its answer."),
@@ -169,6 +170,10 @@ public enum Metric {
     WALNUT_WAL_DAMAGED_PLACES(
             STORAGE, GAUGE, "Places of the log, and index files, that are damaged and not yet repaired."),
     WALNUT_WAL_LOST_RANGES(STORAGE, GAUGE, "Ranges of entries that no member has."),
+    WALNUT_WAL_LIVE_BYTES(STORAGE, GAUGE, "Estimated size of the live records in sealed segments, with their headers."),
+    WALNUT_WAL_DEAD_BYTES(STORAGE, GAUGE, "Estimated size of the dead records and entries in sealed segments."),
+    WALNUT_WAL_PADDING_BYTES(STORAGE, GAUGE, "Estimated padding in sealed segments."),
+    WALNUT_WAL_REWRITTEN_BYTES_TOTAL(STORAGE, COUNTER, "Size of the segments that the cleaner has written."),
     WALNUT_WAL_REPAIRED_ENTRIES(STORAGE, GAUGE, "Entries fetched from other members for repairs since the start."),
     WALNUT_WAL_CORRUPT_RANGES_TOTAL(STORAGE, COUNTER, "Reads that found damaged bytes."),
     WALNUT_WAL_POISONINGS_TOTAL(STORAGE, COUNTER, "Failed writes or syncs, after which the WAL accepts no writes."),

@@ -4,6 +4,7 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.RecordTimes;
+import io.walnut.wal.logs.Varint;
 import io.walnut.wal.logs.archive.Extent;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -50,17 +51,17 @@ public final class ArchiveBlock {
         long endOffset = 0;
         long timeMs = 0;
         while (source.hasRemaining() && found.size() < limit) {
-            lsn += varint(source);
-            long baseOffset = endOffset + varint(source);
-            int count = (int) varint(source);
+            lsn += Varint.get(source);
+            long baseOffset = endOffset + Varint.get(source);
+            int count = (int) Varint.get(source);
             endOffset = baseOffset + count;
-            timeMs += varint(source);
+            timeMs += Varint.get(source);
             int flags = source.get();
             boolean usesAppendTime = (flags & APPEND_TIME) != 0;
             long highestMs = (flags & OWN_TIMES) != 0
-                    ? timeMs + CodedInputStream.decodeZigZag64(varint(source))
+                    ? timeMs + CodedInputStream.decodeZigZag64(Varint.get(source))
                     : impliedMs(usesAppendTime);
-            int length = (int) varint(source);
+            int length = (int) Varint.get(source);
             int crc32c = source.getInt();
             if (endOffset > offset) {
                 found.add(new ArchivedBatch(
@@ -79,16 +80,16 @@ public final class ArchiveBlock {
         RecordTimes times = at.recordTimes();
         boolean ownTimes = times.highestMs() != impliedMs(times.usesAppendTime());
         ByteBuffer bytes = batch.bytes();
-        putVarint(target, at.lsn() - before.lsn());
-        putVarint(target, at.baseOffset() - before.endOffset());
-        putVarint(target, at.count());
-        putVarint(target, at.timestampMs() - before.timestampMs());
+        Varint.put(target, at.lsn() - before.lsn());
+        Varint.put(target, at.baseOffset() - before.endOffset());
+        Varint.put(target, at.count());
+        Varint.put(target, at.timestampMs() - before.timestampMs());
         target.put((byte)
                 ((times.usesAppendTime() ? APPEND_TIME : 0) | (ownTimes ? OWN_TIMES : 0) | (bytes == null ? LOST : 0)));
         if (ownTimes) {
-            putVarint(target, CodedOutputStream.encodeZigZag64(times.highestMs() - at.timestampMs()));
+            Varint.put(target, CodedOutputStream.encodeZigZag64(times.highestMs() - at.timestampMs()));
         }
-        putVarint(target, batch.length());
+        Varint.put(target, batch.length());
         target.putInt(batch.crc32c());
         if (bytes != null) {
             target.put(bytes.duplicate());
@@ -97,24 +98,5 @@ public final class ArchiveBlock {
 
     private static long impliedMs(boolean usesAppendTime) {
         return (usesAppendTime ? RecordTimes.APPEND_TIME : RecordTimes.UNKNOWN).highestMs();
-    }
-
-    private static void putVarint(ByteBuffer target, long value) {
-        long rest = value;
-        for (; (rest & ~0x7FL) != 0; rest >>>= 7) {
-            target.put((byte) (rest | 0x80));
-        }
-        target.put((byte) rest);
-    }
-
-    private static long varint(ByteBuffer source) {
-        long value = 0;
-        for (int shift = 0; ; shift += 7) {
-            byte group = source.get();
-            value |= (long) (group & 0x7F) << shift;
-            if (group >= 0) {
-                return value;
-            }
-        }
     }
 }

@@ -1,12 +1,16 @@
 package io.walnut.node.pack;
 
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.BatchSummary;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.index.LiveOffsets;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Encodes the batches of one log into blocks, and copies their bytes. For one thread. */
 public final class ExtentWriter {
@@ -17,6 +21,7 @@ public final class ExtentWriter {
     private final int blockBytes;
     private final List<Block> blocks = new ArrayList<>();
     private long endOffset;
+    private @Nullable LiveOffsets live;
 
     private static final class Block {
         ByteBuffer bytes;
@@ -37,6 +42,16 @@ public final class ExtentWriter {
         this.blockBytes = blockBytes - ARRAY_HEADER_BYTES;
     }
 
+    /** Erases, from the batches that are added later, the records before the extent and those that the log has removed. */
+    public ExtentWriter withoutDeadRecords(LogStateMachine index) {
+        if (index.version() >= StateVersion.REDUCED_ENTRIES) {
+            index.span(logId, 0, 0)
+                    .ifPresent(log ->
+                            live = new LiveOffsets(endOffset, log.compaction().removed()));
+        }
+        return this;
+    }
+
     public long logId() {
         return logId;
     }
@@ -50,7 +65,8 @@ public final class ExtentWriter {
         old.forEach(block -> block.from(endOffset, ArchiveBlock.MAX_BATCHES).forEach(this::add));
     }
 
-    public void add(ArchivedBatch batch) {
+    public void add(ArchivedBatch whole) {
+        ArchivedBatch batch = live == null ? whole : whole.withOnly(live);
         int needed = ArchiveBlock.MAX_HEADER_BYTES + batch.length();
         Block block = blocks.isEmpty() ? null : blocks.getLast();
         if (block == null

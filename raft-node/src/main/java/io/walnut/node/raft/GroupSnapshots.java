@@ -2,6 +2,7 @@ package io.walnut.node.raft;
 
 import io.walnut.node.raft.clean.SpacePressure;
 import io.walnut.node.raft.health.FreeSpaceMonitor;
+import io.walnut.node.raft.repair.StorageMaintenance;
 import io.walnut.node.raft.snapshot.HeldSnapshots;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
@@ -56,6 +57,7 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
         held().release(id);
         requireIndex(); // the check of gaps cannot end without it
         awaitCheckOfGaps();
+        awaitPacking();
         long findings = storage.damage().findings();
         requireWhole(findings);
         takeSnapshot();
@@ -67,6 +69,19 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
             held().release(id);
             suspect();
             throw e;
+        }
+    }
+
+    /** The backup would otherwise store the newest entries twice: now with their padding, and the next time without. */
+    private void awaitPacking() throws InterruptedException {
+        StorageMaintenance maintenance = storage.maintenance();
+        if (maintenance.progress().busy()) {
+            return; // an operator's scrub may take hours
+        }
+        maintenance.pack();
+        long begin = System.nanoTime();
+        while (maintenance.progress().busy() && System.nanoTime() - begin < TimeUnit.SECONDS.toNanos(5)) {
+            Thread.sleep(20);
         }
     }
 

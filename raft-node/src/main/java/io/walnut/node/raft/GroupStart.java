@@ -277,7 +277,8 @@ final class GroupStart {
             new PeriodicTask("check the membership", () -> members.poll(changes))
                     .scheduleInOwnThread(timer, Duration.ZERO, () -> SECOND);
         }
-        storage.startMaintenance(division, members::historyInLog, freeSpace::freeBytes, watchdog::fail);
+        storage.startMaintenance(
+                division, members::historyInLog, freeSpace::freeBytes, options.eraseWithin(), watchdog::fail);
         every(SECOND, "check whether a snapshot is due", () -> {
             node.snapshots().sweep();
             snapshotTimer.check();

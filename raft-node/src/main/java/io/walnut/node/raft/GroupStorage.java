@@ -26,6 +26,7 @@ import io.walnut.wal.logs.command.Command.AppendItem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -133,6 +134,7 @@ public final class GroupStorage implements StateStorage {
             RaftServer.Division division,
             Supplier<String> history,
             LongSupplier freeBytes,
+            Duration eraseWithin,
             Consumer<Throwable> onBroken) {
         WalRaftLog open = log;
         if (open != null) {
@@ -146,7 +148,8 @@ public final class GroupStorage implements StateStorage {
                             directory,
                             walOptions.segmentBytes(),
                             history,
-                            pressure(freeBytes)),
+                            pressure(freeBytes),
+                            eraseWithin),
                     Environment.system(),
                     onBroken);
         }

@@ -48,6 +48,7 @@ public record RaftOptions(
         long maxPendingBytes,
         long segmentBytes,
         int openSegments,
+        Duration eraseWithin,
         Snapshots snapshots,
         WalObserver walObserver,
         List<PeerCall.Interceptor> peerCalls,
@@ -142,6 +143,7 @@ public record RaftOptions(
                 256L * MIB,
                 64L * MIB,
                 WalOptions.DEFAULT_OPEN_SEGMENTS,
+                Duration.ZERO,
                 new Snapshots(256L * MIB, Duration.ofMinutes(10)),
                 WalObserver.NONE,
                 List.of(),
@@ -191,6 +193,11 @@ public record RaftOptions(
         return with(draft -> draft.openSegments = segments);
     }
 
+    /** Sets the time within which removed records leave the files, or zero for no deadline. */
+    public RaftOptions withEraseWithin(Duration deadline) {
+        return with(draft -> draft.eraseWithin = deadline);
+    }
+
     public RaftOptions withSnapshots(Snapshots newSnapshots) {
         return with(draft -> draft.snapshots = newSnapshots);
     }
@@ -233,6 +240,7 @@ public record RaftOptions(
                 draft.maxPendingBytes,
                 draft.segmentBytes,
                 draft.openSegments,
+                draft.eraseWithin,
                 draft.snapshots,
                 draft.walObserver,
                 draft.peerCalls,
@@ -250,6 +258,7 @@ public record RaftOptions(
         private long maxPendingBytes;
         private long segmentBytes;
         private int openSegments;
+        private Duration eraseWithin;
         private Snapshots snapshots;
         private WalObserver walObserver;
         private List<PeerCall.Interceptor> peerCalls;
@@ -265,6 +274,7 @@ public record RaftOptions(
             maxPendingBytes = from.maxPendingBytes;
             segmentBytes = from.segmentBytes;
             openSegments = from.openSegments;
+            eraseWithin = from.eraseWithin;
             snapshots = from.snapshots;
             walObserver = from.walObserver;
             peerCalls = from.peerCalls;

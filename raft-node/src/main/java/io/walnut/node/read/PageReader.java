@@ -126,11 +126,16 @@ public final class PageReader {
                 return Optional.of(page);
             }
         } catch (UnreadableException e) {
-            if (isLocal(logId, query.fromOffset)) {
+            OffsetRanges now = index().span(logId, 0, 0)
+                    .map(later -> later.compaction().removed())
+                    .orElse(removed);
+            if (isLocal(logId, query.fromOffset)
+                    && now.within(query.fromOffset, e.endOffset)
+                            .equals(removed.within(query.fromOffset, e.endOffset))) {
                 throw e;
             }
         }
-        return read(logId, query); // the local copy was released meanwhile, which happens only once
+        return read(logId, query); // records were archived or removed meanwhile, which happens only once to each
     }
 
     /** Returns false if the offset is archived or trimmed, or the log is gone. */
@@ -255,18 +260,21 @@ public final class PageReader {
             try {
                 Content item = contents.read(number);
                 int gaps = removed.within(batch.baseOffset(), batch.endOffset()).size();
-                boolean uncut = query.filter == null && gaps == 0;
-                Run whole = uncut && query.keepsKafkaBatches && BatchCompression.isKafkaBatch(item.bytes())
-                        ? new Run(batch.baseOffset(), batch.count(), batch.timestampMs(), item.bytes(), item.crc32c())
-                        : expand(batch, item);
+                boolean all = query.filter == null && gaps == 0;
+                PlainBatch plain = all && query.keepsKafkaBatches && BatchCompression.isKafkaBatch(item.bytes())
+                        ? new PlainBatch(item.bytes(), item.crc32c())
+                        : BatchCompression.expand(item.bytes(), item.crc32c());
+                Run whole = new Run(
+                        batch.baseOffset(), batch.count(), batch.timestampMs(), plain.records(), plain.crc32c());
                 if (bytes > 0 && bytes + whole.bytes().remaining() > query.maxBytes) {
                     break;
                 }
-                if (uncut) {
+                if (all && plain.erased().size() == 0) {
                     parts.add(whole);
                     next = batch.endOffset();
                 } else {
-                    next = cut(whole, next, removed, query, parts);
+                    requireRemoved(batch.baseOffset(), plain.erased(), next, removed);
+                    next = cut(whole, plain.erased(), next, removed, query, parts);
                     pieces += parts.size() + gaps;
                 }
                 bytes += whole.bytes().remaining();
@@ -285,9 +293,15 @@ public final class PageReader {
         return new RecordPage(runs, removed.within(query.fromOffset, next), next);
     }
 
-    private static Run expand(BatchLocation batch, Content stored) throws IOException {
-        PlainBatch plain = BatchCompression.expand(stored.bytes(), stored.crc32c());
-        return new Run(batch.baseOffset(), batch.count(), batch.timestampMs(), plain.records(), plain.crc32c());
+    /** A reader whose view of the log is older than the cleaner's may want a record that is gone. */
+    private static void requireRemoved(long baseOffset, OffsetRanges erased, long from, OffsetRanges removed)
+            throws IOException {
+        for (int i = 0; i < erased.size(); i++) {
+            long wanted = removed.skip(Math.max(from, baseOffset + erased.from(i)));
+            if (wanted < baseOffset + erased.to(i)) {
+                throw new IOException("the record at offset " + wanted + " was erased, although the log still has it");
+            }
+        }
     }
 
     /**
@@ -332,7 +346,8 @@ public final class PageReader {
     }
 
     /** Adds the runs of wanted records of a batch to {@code parts}, from an offset on. Returns the offset at which it stopped. */
-    private static long cut(Run whole, long from, OffsetRanges removed, Query query, List<Run> parts)
+    private static long cut(
+            Run whole, OffsetRanges erased, long from, OffsetRanges removed, Query query, List<Run> parts)
             throws IOException {
         long end = whole.baseOffset() + whole.count();
         OffsetRanges gaps = removed.within(from, end);
@@ -340,7 +355,7 @@ public final class PageReader {
             end = gaps.from(MOST_RUNS);
         }
         BatchView record = new BatchView().over(whole.bytes());
-        long offset = whole.baseOffset();
+        long offset = whole.baseOffset() + erased.skip(0);
         int position = 0;
         long runOffset = offset;
         int runPosition = 0;
@@ -355,6 +370,13 @@ public final class PageReader {
                 }
                 offset++;
                 position = record.end();
+                long stored = whole.baseOffset() + erased.skip(offset - whole.baseOffset());
+                if (stored > offset && offset < end) {
+                    addRun(whole, runOffset, offset, runPosition, position, parts);
+                    offset = stored;
+                    runOffset = stored;
+                    runPosition = position;
+                }
             }
         } catch (MalformedRecordException e) {
             // Valid Protobuf that the record codec does not know, such as a group. The rest goes to the reader as it

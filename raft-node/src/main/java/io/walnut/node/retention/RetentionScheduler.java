@@ -47,6 +47,9 @@ public final class RetentionScheduler implements AutoCloseable {
 
     private static final Duration LONGEST_REST = Duration.ofMinutes(10);
 
+    /** With more logs than this, some rounds leave out the search for the deadlines of compactions. */
+    private static final int LOGS_PER_SEARCH = 100_000;
+
     private final Environment environment;
     private final PageReader pages;
     private final BooleanSupplier leads;
@@ -64,6 +67,7 @@ public final class RetentionScheduler implements AutoCloseable {
     private final Map<Long, DeleteHolds> unstoredHolds = new HashMap<>();
     private long restUntilNanos;
     private long waitedNanos;
+    private long deadlineRounds;
 
     /**
      * Starts the threads.
@@ -97,6 +101,7 @@ public final class RetentionScheduler implements AutoCloseable {
         repeat(retention, this::expire);
         repeat(retention, () -> producers.round(pages.index(), this::tick, this::apply));
         repeat(compaction, this::compactWhatIsDue);
+        repeat(compaction, this::keepDeadlines);
         new PeriodicTask(
                         "abort the transactions that have timed out",
                         () -> asLeader(() -> expireTransactions(producers)))
@@ -172,6 +177,15 @@ public final class RetentionScheduler implements AutoCloseable {
             }
             long end = environment.nanoTime();
             restUntilNanos = end + Math.min(LONGEST_REST.toNanos(), REST * (end - begin - waitedNanos));
+        }
+    }
+
+    /** These compactions do not rest. They include the newest records, as Kafka closes its active segment for them. */
+    private void keepDeadlines() {
+        if (++deadlineRounds % (1 + pages.index().size() / LOGS_PER_SEARCH) == 0) {
+            for (long logId : CompactionDeadlines.due(pages.index(), clock.millis())) {
+                asLeader(() -> compactNow(logId, false));
+            }
         }
     }
 

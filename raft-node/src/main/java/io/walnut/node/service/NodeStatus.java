@@ -1,5 +1,6 @@
 package io.walnut.node.service;
 
+import io.walnut.wal.logs.machine.LargestLogs;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +34,17 @@ public record NodeStatus(
         @Nullable DiskSpace disk,
         List<MemberProgress> members) {
     /** The use of the disk. {@code oldestLog} is the log that keeps the oldest segment from being deleted, or empty. */
-    public record DiskSpace(long walBytes, long unneededBytes, long freeBytes, String oldestLog) {}
+    public record DiskSpace(
+            long walBytes,
+            long unneededBytes,
+            long freeBytes,
+            String oldestLog,
+            SealedSpace sealed,
+            List<LargestLogs.LocalSize> largestLogs) {}
+
+    /** What the sealed segments hold, as the message {@code DiskUse} describes it. */
+    public record SealedSpace(
+            long liveBytes, long deadBytes, long paddingBytes, long reclaimableBytes, long dueBytes) {}
 
     /** How far a member has come. Only the leader knows {@code matchIndex}, the last entry that is durable on the member. */
     public record MemberProgress(
@@ -41,7 +52,7 @@ public record NodeStatus(
 
     /** Returns a status that names only logs that {@code visible} accepts. */
     NodeStatus showingOnly(Predicate<String> visible) {
-        if (disk == null || visible.test(disk.oldestLog)) {
+        if (disk == null) {
             return this;
         }
         return new NodeStatus(
@@ -62,7 +73,15 @@ public record NodeStatus(
                 notReady,
                 damagedPlaces,
                 stateVersion,
-                new DiskSpace(disk.walBytes, disk.unneededBytes, disk.freeBytes, ""),
+                new DiskSpace(
+                        disk.walBytes,
+                        disk.unneededBytes,
+                        disk.freeBytes,
+                        visible.test(disk.oldestLog) ? disk.oldestLog : "",
+                        disk.sealed,
+                        disk.largestLogs.stream()
+                                .filter(log -> visible.test(log.log()))
+                                .toList()),
                 members);
     }
 }

@@ -35,7 +35,17 @@ public final class StatusMessages {
                     .setWalBytes(disk.walBytes())
                     .setUnneededBytes(disk.unneededBytes())
                     .setFreeBytes(disk.freeBytes())
-                    .setOldestLog(disk.oldestLog());
+                    .setOldestLog(disk.oldestLog())
+                    .setLiveBytes(disk.sealed().liveBytes())
+                    .setDeadBytes(disk.sealed().deadBytes())
+                    .setPaddingBytes(disk.sealed().paddingBytes())
+                    .setReclaimableBytes(disk.sealed().reclaimableBytes())
+                    .setDueBytes(disk.sealed().dueBytes());
+            disk.largestLogs()
+                    .forEach(log -> response.getDiskBuilder()
+                            .addLargestLogsBuilder()
+                            .setName(log.log())
+                            .setBytes(log.bytes()));
         }
         for (NodeStatus.MemberProgress member : status.members()) {
             response.addMembersBuilder()

@@ -201,8 +201,9 @@ final class Archiver {
                 long from = joined.isEmpty()
                         ? share.local.fromOffset()
                         : joined.getFirst().fromOffset();
-                var extent =
-                        new ExtentWriter(share.logId, Math.max(from, log.log().startOffset()), config.blockBytes());
+                var extent = new ExtentWriter(
+                                share.logId, Math.max(from, log.log().startOffset()), config.blockBytes())
+                        .withoutDeadRecords(index);
                 joined.forEach(each -> extent.addAll(Objects.requireNonNull(old.remove(each))));
                 copier.add(extent, share.local.batches(), log.compaction().removed());
             }

@@ -34,6 +34,8 @@ import org.slf4j.LoggerFactory;
 final class PackRewriter {
     private static final Logger LOG = LoggerFactory.getLogger(PackRewriter.class);
 
+    static final String ERASE = "erase removed records in time";
+
     /** A pack that is mostly dead waits for one delete delay, because retention may remove the rest. Any other waits for this many. */
     private static final int DELAYS_IF_MOSTLY_LIVE = 7;
 
@@ -67,7 +69,7 @@ final class PackRewriter {
             rewrite(index, round, takeExtents(index, Set.of(suspects.remove())));
             return true;
         }
-        if (due.isEmpty() && round.isAfter(searchedMs, config.interval().multipliedBy(SEARCH_INTERVALS))) {
+        if (due.isEmpty() && round.isAfter(searchedMs, config.pause(SEARCH_INTERVALS))) {
             searchedMs = round.nowMs();
             search(index, round);
         }
@@ -107,7 +109,8 @@ final class PackRewriter {
                         loss.fromOffset(),
                         loss.toOffset(),
                         pack.name()));
-                copies.add(new ExtentWriter(extent.logId(), from, config.blockBytes()));
+                copies.add(
+                        new ExtentWriter(extent.logId(), from, config.blockBytes()).withoutDeadRecords(member.index()));
                 PackSalvage.copy(parts, log.compaction().removed(), copies.getLast());
             }
         }
@@ -117,14 +120,30 @@ final class PackRewriter {
     }
 
     private void search(ArchiveIndex index, TierMember.Round round) {
+        // A quarter of the deadline is for waiting, a quarter for rewriting, and the rest for the delete delay.
+        long longestWaitMs = (config.eraseWithin().isZero()
+                        ? Long.MAX_VALUE
+                        : config.eraseWithin().toMillis())
+                / 4;
+        Optional<IOException> late = Optional.empty();
         for (PackUsage usage : index.packsWithDeadBytes()) {
             int delays = 2 * usage.liveBytes() < usage.pack().bytes() ? 1 : DELAYS_IF_MOSTLY_LIVE;
             if (!usage.isUnused()
                     && usage.pack().history().equals(round.history())
-                    && usage.hasWaited(delays * config.deleteDelay().toMillis(), round.nowMs())) {
+                    && usage.hasWaited(
+                            Math.min(
+                                    longestWaitMs, delays * config.deleteDelay().toMillis()),
+                            round.nowMs())) {
                 due.add(usage.pack().id());
+                if (late.isEmpty()
+                        && usage.hasWaited(
+                                4 * longestWaitMs - config.deleteDelay().toMillis(), round.nowMs())) {
+                    late = Optional.of(new IOException(usage.pack().name()
+                            + " should have been rewritten by now; raise storage.erase-within if this lasts"));
+                }
             }
         }
+        problems.report(ERASE, late);
         problems.damagedPacks().forEach(pack -> due.add(pack.id()));
         if (config.copyInherited()) {
             inherited(index, round.history()).forEach(pack -> due.add(pack.id()));
@@ -168,7 +187,8 @@ final class PackRewriter {
             Extents log = index.extents(extent.logId());
             if (blocks != null && !log.isEmpty() && log.startOffset() < extent.toOffset()) {
                 copies.add(new ExtentWriter(
-                        extent.logId(), Math.max(log.startOffset(), extent.fromOffset()), config.blockBytes()));
+                                extent.logId(), Math.max(log.startOffset(), extent.fromOffset()), config.blockBytes())
+                        .withoutDeadRecords(member.index()));
                 copies.getLast().addAll(blocks);
             }
         }

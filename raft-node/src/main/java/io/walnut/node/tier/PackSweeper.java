@@ -74,7 +74,7 @@ final class PackSweeper {
             listedTerm = round.term();
             listedMs = round.nowMs();
         }
-        if (round.isAfter(sweptMs, config.interval().multipliedBy(SWEEP_INTERVALS))) {
+        if (round.isAfter(sweptMs, config.pause(SWEEP_INTERVALS))) {
             if (index().needsSweep(round.nowMs(), config.deleteDelay().toMillis()) && isOnlyUser(round)) {
                 sweep(round);
             }

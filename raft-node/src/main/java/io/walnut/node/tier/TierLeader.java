@@ -74,6 +74,7 @@ final class TierLeader {
     /** Withdraws the problems that only a leader has. */
     void resign() {
         sweeper.resign();
+        problems.ended(PackRewriter.ERASE);
         problems.ended(READ_LOCAL);
         problems.ended(archiving.action);
         others.forEach(task -> problems.ended(task.action));

@@ -85,6 +85,10 @@ final class TierSimulation implements AutoCloseable {
     }
 
     static TierConfig config(int packBytes, int blockBytes) {
+        return config(packBytes, blockBytes, Duration.ZERO);
+    }
+
+    static TierConfig config(int packBytes, int blockBytes, Duration eraseWithin) {
         return new TierConfig(
                 Duration.ofMillis(100),
                 packBytes,
@@ -95,7 +99,8 @@ final class TierSimulation implements AutoCloseable {
                 8 << 20,
                 1 << 20,
                 Duration.ofHours(1),
-                true);
+                true,
+                eraseWithin);
     }
 
     Result apply(Command command) {
@@ -179,12 +184,19 @@ final class TierSimulation implements AutoCloseable {
         return new PageReader(() -> model, lsn -> commands.get((int) lsn).duplicate());
     }
 
+    /** The filter leaves out the trimmed records of the first batch, which a pack may lack. */
     static List<RecordPage.Run> readAll(PageReader pages, long logId) throws IOException {
         LogInfo log = pages.index().describe(logId).orElseThrow();
         List<RecordPage.Run> runs = new ArrayList<>();
         for (long next = log.startOffset(); next < log.endOffset(); ) {
             RecordPage page = pages.read(
-                            logId, new PageReader.Query(next, log.endOffset(), Long.MAX_VALUE, 1 << 20, null))
+                            logId,
+                            new PageReader.Query(
+                                    next,
+                                    log.endOffset(),
+                                    Long.MAX_VALUE,
+                                    1 << 20,
+                                    next == log.startOffset() && next > 0 ? _ -> true : null))
                     .orElseThrow();
             assertThat(page.nextOffset()).isGreaterThan(next);
             runs.addAll(page.runs());

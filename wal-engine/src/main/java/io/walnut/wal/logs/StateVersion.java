@@ -64,6 +64,9 @@ public final class StateVersion {
     /** A deleted log with archived records stays in the images for a while. */
     public static final int DELETED_LOGS = 4;
 
+    /** Segments may have reduced entries, and segments and packs may have batches without their dead records. */
+    public static final int REDUCED_ENTRIES = 4;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0");
 

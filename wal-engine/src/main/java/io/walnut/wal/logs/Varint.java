@@ -2,6 +2,7 @@ package io.walnut.wal.logs;
 
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 
 /** Variable-length integers in byte arrays, encoded as in Protocol Buffers: base 128, low group first. */
 public final class Varint {
@@ -72,5 +73,24 @@ public final class Varint {
             rest >>>= 7;
         }
         out.writeByte((int) rest);
+    }
+
+    public static void put(ByteBuffer target, long value) {
+        long rest = value;
+        for (; (rest & ~0x7FL) != 0; rest >>>= 7) {
+            target.put((byte) (rest | 0x80));
+        }
+        target.put((byte) rest);
+    }
+
+    public static long get(ByteBuffer source) {
+        long value = 0;
+        for (int shift = 0; ; shift += 7) {
+            byte group = source.get();
+            value |= (long) (group & 0x7F) << shift;
+            if (group >= 0) {
+                return value;
+            }
+        }
     }
 }

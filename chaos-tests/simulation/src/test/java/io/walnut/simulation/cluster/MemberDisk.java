@@ -8,11 +8,9 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collections;
-import java.util.HashSet;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 
 /** What a member keeps over a crash. Entries and the image are in memory; index files and key files are in a temporary directory. */
@@ -61,9 +59,19 @@ public final class MemberDisk {
             if (!clean) {
                 return;
             }
-            Set<Long> live = new HashSet<>();
-            state.index().eachBatch(0, index + 1, (_, batch) -> live.add(batch.lsn()));
-            entries.headMap(index, true).keySet().removeIf(lsn -> lsn < capture.neededLsn() || !live.contains(lsn));
+            entries.headMap(Math.min(capture.neededLsn(), index + 1)).clear();
+            clean(state, index);
+        }
+    }
+
+    /** Removes every dead record that the real cleaner may remove. */
+    private void clean(LogsState state, long index) throws IOException {
+        var live = new LiveBatches(state.index(), List.of(new LsnRange(0, index + 1)), 0);
+        entries.headMap(index, true).keySet().removeIf(lsn -> live.nextEntry(lsn) != lsn);
+        if (state.version() >= StateVersion.REDUCED_ENTRIES) {
+            for (Map.Entry<Long, ByteBuffer> entry : entries.headMap(index).entrySet()) {
+                live.reduce(entry.getKey(), entry.getValue().duplicate(), index).ifPresent(entry::setValue);
+            }
         }
     }
 

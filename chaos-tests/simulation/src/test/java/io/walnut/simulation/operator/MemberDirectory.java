@@ -40,6 +40,8 @@ final class MemberDirectory implements Closeable {
     private static final int ENTRIES_PER_SEGMENT = 150;
 
     final RaftOptions options;
+
+    /** The entries that cannot be replayed. */
     final NavigableSet<Long> gaps = new TreeSet<>();
 
     /** Both instances of each index file of the snapshot. */
@@ -69,8 +71,13 @@ final class MemberDirectory implements Closeable {
         for (long index = 0; index <= last; index++) {
             ByteBuffer command = group.entry(index).command();
             LogEntryProto entry = entry(index, command);
-            long _ = wal.stage(Batch.of(EntryTag.of(entry), ByteBuffer.wrap(entry.toByteArray())));
-            if (index < cleanedBelow && command != null && !disk.entries().containsKey(index)) {
+            ByteBuffer stored = disk.entries().get(index);
+            boolean reduced = stored != null && ReducedEntry.isIn(stored);
+            long _ = wal.stage(
+                    reduced
+                            ? Batch.of(EntryTag.reduced(EntryTag.of(entry)), stored.duplicate())
+                            : Batch.of(EntryTag.of(entry), ByteBuffer.wrap(entry.toByteArray())));
+            if (index < cleanedBelow && command != null && (stored == null || reduced)) {
                 gaps.add(index);
             }
             if (index == last || (index + 1) % ENTRIES_PER_SEGMENT == 0) {
@@ -79,7 +86,7 @@ final class MemberDirectory implements Closeable {
             }
         }
         if (!gaps.isEmpty()) {
-            wal.compact(last + 1, entry -> !gaps.contains(entry.lsn()), _ -> true);
+            wal.compact(last + 1, entry -> !gaps.contains(entry.lsn()) || EntryTag.isReduced(entry.tag()), _ -> true);
         }
         if (disk.snapshot().isPresent()) {
             writeSnapshot(disk.snapshot().get());

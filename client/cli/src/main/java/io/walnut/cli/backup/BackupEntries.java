@@ -45,15 +45,23 @@ final class BackupEntries implements AutoCloseable {
         this.entries = Wal.open(scratch.resolve("entries"), READING);
     }
 
-    /** Fails if the backup lacks the entry. */
-    WalRecord read(Backup backup, long lsn) throws IOException, InterruptedException {
+    /** Reads an entry for the sake of its live records. The cleaner may have reduced it. */
+    WalRecord readStored(Backup backup, long lsn) throws IOException, InterruptedException {
         if (Thread.interrupted()) { // reads of the WAL ignore interrupts, and a replay can take long
             throw new InterruptedException();
         }
         if (!backup.id().equals(loadedBackup) || lsn < entries.startLsn() || lsn >= entries.endLsn()) {
             load(backup, lsn);
         }
-        WalRecord entry = entry(lsn).orElseThrow(() -> missing(backup, lsn));
+        return entry(lsn).orElseThrow(() -> missing(backup, lsn));
+    }
+
+    /** Reads an entry that is to be applied. Fails unless the backup has all of it. */
+    WalRecord read(Backup backup, long lsn) throws IOException, InterruptedException {
+        WalRecord entry = readStored(backup, lsn);
+        if (EntryTag.isReduced(entry.tag())) {
+            throw missing(backup, lsn);
+        }
         Optional<ByteBuffer> command = EntryBytes.command(entry.payload());
         // The state would pass over what it does not know.
         if (command.isPresent()

@@ -169,7 +169,7 @@ final class BackupState implements AutoCloseable {
 
     private ByteBuffer command(long lsn) throws IOException {
         try {
-            return EntryBytes.command(entries.read(
+            return EntryBytes.command(entries.readStored(
                                     Objects.requireNonNull(backups.ceilingEntry(lsn))
                                             .getValue(),
                                     lsn)

@@ -15,6 +15,7 @@ import io.walnut.node.explain.Plans;
 import io.walnut.node.explain.Questions;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -193,21 +194,26 @@ public final class ExplainCommand implements Runnable {
         @Override
         protected Answer answer(ClusterView first, Callable<ClusterView> later) {
             Map<String, Object> disks = new TreeMap<>();
-            first.answers()
-                    .forEach((id, member) -> member.disk()
-                            .ifPresent(disk -> disks.put(
-                                    id,
-                                    new TreeMap<>(Map.of(
-                                            "wal_bytes",
-                                            disk.walBytes(),
-                                            "unneeded_bytes",
-                                            disk.unneededBytes(),
-                                            "free_bytes",
-                                            disk.freeBytes(),
-                                            "oldest_log",
-                                            disk.oldestLog())))));
+            first.answers().forEach((id, member) -> member.disk().ifPresent(disk -> disks.put(id, fieldsOf(disk))));
             fields.put("disks", disks);
             return Questions.disk(first);
+        }
+
+        private static Map<String, Object> fieldsOf(ClusterStatus.Disk disk) {
+            Map<String, Object> fields = new TreeMap<>();
+            fields.put("wal_bytes", disk.walBytes());
+            fields.put("unneeded_bytes", disk.unneededBytes());
+            fields.put("free_bytes", disk.freeBytes());
+            fields.put("oldest_log", disk.oldestLog());
+            fields.put("live_bytes", disk.contents().liveBytes());
+            fields.put("dead_bytes", disk.contents().deadBytes());
+            fields.put("padding_bytes", disk.contents().paddingBytes());
+            fields.put("reclaimable_bytes", disk.contents().reclaimableBytes());
+            fields.put("due_bytes", disk.contents().dueBytes());
+            Map<String, Long> logs = new LinkedHashMap<>();
+            disk.contents().largestLogs().forEach(log -> logs.put(log.name(), log.bytes()));
+            fields.put("largest_logs", logs);
+            return fields;
         }
     }
 

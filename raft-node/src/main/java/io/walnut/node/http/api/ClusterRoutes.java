@@ -85,6 +85,9 @@ record ClusterRoutes(NodeConfig config, ClusterOperations cluster, StatusPoll po
         status.disk()
                 .ifPresent(disk -> json.put("wal_bytes", disk.walBytes())
                         .put("unneeded_bytes", disk.unneededBytes())
+                        .put("live_bytes", disk.contents().liveBytes())
+                        .put("dead_bytes", disk.contents().deadBytes())
+                        .put("padding_bytes", disk.contents().paddingBytes())
                         .put("free_bytes", disk.freeBytes()));
         view.problems(status.nodeId()).forEach(json.putArray("troubles")::add);
     }

@@ -2,7 +2,6 @@ package io.walnut.node.raft.clean;
 
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
-import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.LogStateMachine;
@@ -84,14 +83,5 @@ public final class LiveEntries {
         index.eachBatch(from, to, (_, batch) -> window.set((int) (batch.lsn() - from)));
         windowFrom = from;
         windowTo = to;
-    }
-
-    /** Returns the entries of the set within a range. Unlike this object, the result does not follow later commands. */
-    OffsetRanges copy(LsnRange range) {
-        var entries = new OffsetRanges.Builder();
-        for (long index = next(range.from(), range.to()); index < range.to(); index = next(index + 1, range.to())) {
-            entries.add(index, index + 1);
-        }
-        return entries.build();
     }
 }

@@ -8,12 +8,17 @@ import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.wal.Wal;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.ratis.server.protocol.TermIndex;
 
-/** What cleaning and repairs use of a running member. */
+/**
+ * What cleaning and repairs use of a running member.
+ *
+ * @param eraseWithin the deadline for dead records, or zero for none
+ */
 public record MemberStore(
         Consensus raft,
         WalRaftLog log,
@@ -23,7 +28,8 @@ public record MemberStore(
         Path directory,
         long segmentBytes,
         Supplier<String> history,
-        SpacePressure pressure) {
+        SpacePressure pressure,
+        Duration eraseWithin) {
 
     public Wal wal() {
         return log().wal();

@@ -9,14 +9,13 @@ import io.walnut.wal.WalException;
 import io.walnut.wal.WalGapException;
 import io.walnut.wal.WalIoException;
 import io.walnut.wal.WalRecord;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Joins runs of small segments, which arise because every snapshot seals a segment. All entries are copied, live or not, so joining
+ * Plans the joining of small segments, which arise because every snapshot seals a segment. All entries are copied, live or not, so joining
  * needs no snapshot and no purge. For one thread.
  *
  * <p>A run is joined once it has sixteen times the entries of its largest segment, so an entry is copied once for each sixteenfold
@@ -128,15 +127,10 @@ final class SegmentJoiner {
         return lsns.to() - lsns.from();
     }
 
-    /** Joins a run of the plan. Returns false if its segments have changed meanwhile. */
-    boolean join(LsnRange run) throws IOException {
-        return wal.sealedFiles()
-                .replace(run, from -> firstEntry(from, run.to()), null)
-                .isPresent();
-    }
-
-    private @Nullable WalRecord firstEntry(long from, long to) throws WalException {
-        long next = from;
+    /** Returns the first entry of a range, live or not. */
+    @Nullable
+    WalRecord firstEntry(long from, long to) throws WalException {
+        long next = Math.max(from, wal.startLsn());
         while (next < to) {
             try {
                 WalRecord entry = wal.read(next);

@@ -1,39 +1,36 @@
 package io.walnut.node.raft.clean;
 
+import io.walnut.node.raft.clean.CleanedSegments.Content;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.storage.Damage;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.Wal;
-import io.walnut.wal.WalException;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Collectors;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Knows how many bytes of each sealed segment are live. A segment is measured once when it is first seen, and again when the index
- * has reported enough removed batches in it to make it worth cleaning. The figures only choose segments; they never decide which
- * entries may go. For one thread, except for the methods of the listener.
+ * Estimates how many bytes of each sealed segment are live, dead and padding. A segment is measured when it is first seen, and again when
+ * the index has reported enough removed batches in it. The figures only choose segments; they never decide which records may go. For one
+ * thread, except for the methods of the listener.
  */
 final class SegmentUsage implements LogStateMachine.Listener {
-    private static final int MOST_LIVE_PERCENT = 40;
-
-    /** Header, padding and trailer of a new file. */
-    private static final int FILE_BYTES = 12 << 10;
-
-    /** More than an entry usually takes beside the bytes of its batch. */
-    private static final int ENTRY_OVERHEAD_BYTES = 256;
-
-    /** The last entry of a write is padded to a whole block. */
-    private static final int PADDING_BYTES = 4096;
+    /** The header of a file, and the padding before its trailer. */
+    private static final int FILE_BYTES = 8 << 10;
 
     /** A segment is not measured again until one in so many of its bytes may have died. */
     private static final int LEAST_CHANGE = 16;
@@ -41,14 +38,32 @@ final class SegmentUsage implements LogStateMachine.Listener {
     private final Wal wal;
     private final ReplicatedState state;
     private final Damage damage;
+    private final CleanedSegments cleaned;
 
     /** By the first LSN of the segment. */
     private final ConcurrentNavigableMap<Long, Row> rows = new ConcurrentSkipListMap<>();
 
-    private long measuredEntries;
+    private long measuredBatches;
 
-    /** A segment that is worth cleaning, with an upper bound of its live bytes. */
-    record MostlyDead(Part part, long liveBytes) {}
+    /** A segment at the time of its last measurement. */
+    record Measured(Part part, long paddingBytes, long deadBytes, LiveCount count) {
+        long liveBytes() {
+            return part.bytes() - paddingBytes - deadBytes;
+        }
+
+        /**
+         * At a third, a segment takes at most 1.5 times its live bytes. If its records die one by one, the cleaner copies 2/3 + 4/9 + ... of
+         * it, which is twice its size.
+         */
+        boolean isWorthCleaning() {
+            return 2 * deadBytes >= liveBytes();
+        }
+
+        boolean isWorthPacking() {
+            return 2 * (paddingBytes + deadBytes) >= liveBytes()
+                    && paddingBytes >= Math.max(FILE_BYTES, part.bytes() / 8);
+        }
+    }
 
     private static final class Row {
         final Part part;
@@ -56,49 +71,43 @@ final class SegmentUsage implements LogStateMachine.Listener {
         /** An estimate of what has died since the last measurement. */
         final AtomicLong removedBytes = new AtomicLong();
 
-        volatile long meanEntryBytes;
-        long liveBytes;
+        @Nullable
+        Measured last;
+
         boolean outdated = true;
 
         Row(Part part) {
             this.part = part;
-            this.liveBytes = part.bytes();
-        }
-
-        void remove(long batchBytes) {
-            long unpadded = batchBytes + ENTRY_OVERHEAD_BYTES;
-            removedBytes.addAndGet(Math.clamp(meanEntryBytes, unpadded, unpadded + PADDING_BYTES));
         }
 
         boolean hasChangedMuch() {
-            return removedBytes.get() >= Math.max(liveBytes - mostLiveBytes(part), part.bytes() / LEAST_CHANGE);
+            return last != null && removedBytes.get() >= (part.bytes() - last.paddingBytes) / LEAST_CHANGE;
         }
     }
 
-    private SegmentUsage(Wal wal, ReplicatedState state, Damage damage) {
+    private SegmentUsage(Wal wal, ReplicatedState state, Damage damage, CleanedSegments cleaned) {
         this.wal = wal;
         this.state = state;
         this.damage = damage;
+        this.cleaned = cleaned;
     }
 
     /** Returns an instance that listens to the state. */
-    static SegmentUsage of(Wal wal, ReplicatedState state, Damage damage) {
-        SegmentUsage usage = new SegmentUsage(wal, state, damage);
+    static SegmentUsage of(Wal wal, ReplicatedState state, Damage damage, CleanedSegments cleaned) {
+        SegmentUsage usage = new SegmentUsage(wal, state, damage, cleaned);
         if (state instanceof LogsState logs) {
             logs.addListener(usage);
         }
         return usage;
     }
 
-    private static long mostLiveBytes(Part part) {
-        return part.bytes() * MOST_LIVE_PERCENT / 100 - FILE_BYTES;
-    }
-
     @Override
     public void removed(long lsn, int bytes) {
         Map.Entry<Long, Row> row = rows.floorEntry(lsn);
         if (row != null && lsn < row.getValue().part.lsns().to()) {
-            row.getValue().remove(bytes);
+            row.getValue()
+                    .removedBytes
+                    .addAndGet((long) bytes + LiveCount.BATCH_OVERHEAD_BYTES + LiveCount.ENTRY_OVERHEAD_BYTES);
         }
     }
 
@@ -107,20 +116,29 @@ final class SegmentUsage implements LogStateMachine.Listener {
         rows.clear();
     }
 
-    /** Has all segments measured again, which corrects wrong estimates. */
+    /** Forgets segments that were written again. A new file can have the same entries and length as the old one. */
+    void forget(LsnRange lsns) {
+        rows.subMap(lsns.from(), lsns.to()).clear();
+    }
+
+    /** Has all segments measured again. The index does not report the records that die within a live batch. */
     void outdate() {
         rows.values().forEach(row -> row.outdated = true);
     }
 
     /**
-     * Measures some of the segments that need it, beginning with those in which much has died. Returns whether more are left.
+     * Measures some of the segments that need it, beginning with the new ones and those in which much has died. Returns whether more are
+     * left.
      *
-     * @param limit only segments before this entry count; it must have been applied
+     * @param end the entries before it have been applied
      */
-    boolean measure(long limit) throws WalException {
+    boolean measure(long end) {
+        if (!(state instanceof LogsState logs)) {
+            return false;
+        }
         List<Row> due = new ArrayList<>();
         List<Row> later = new ArrayList<>();
-        for (Row row : rowsBefore(limit)) {
+        for (Row row : rowsBefore(end).reversed()) {
             if (row.hasChangedMuch()) {
                 due.add(row);
             } else if (row.outdated) {
@@ -128,62 +146,67 @@ final class SegmentUsage implements LogStateMachine.Listener {
             }
         }
         due.addAll(later);
-        List<Row> step = due.subList(0, LiveEntries.stepSize(parts(due)));
-        step.sort(Comparator.comparingLong(row -> row.part.lsns().from()));
-        // Before the index is read, so that no removal is missed.
-        for (Row row : step) {
-            row.removedBytes.set(0);
-            row.outdated = true;
-        }
-        LiveEntries live = new LiveEntries(state, limit, parts(step));
-        for (Row row : step) {
-            row.outdated = false; // a segment that cannot be read must not hold up the others
-            measure(row, live);
+        List<Row> step = due.subList(
+                0, LiveEntries.stepSize(due.stream().map(row -> row.part).toList()));
+        if (!step.isEmpty()) {
+            step.sort(Comparator.comparingLong(row -> row.part.lsns().from()));
+            measure(step, logs.index());
         }
         return step.size() < due.size();
     }
 
-    private static List<Part> parts(List<Row> rows) {
-        return rows.stream().map(row -> row.part).toList();
-    }
-
-    private void measure(Row row, LiveEntries live) throws WalException {
-        LsnRange lsns = row.part.lsns();
-        long bytes = 0;
-        long entries = 0;
-        for (long next = live.next(lsns.from(), lsns.to()); next < lsns.to(); next = live.next(next + 1, lsns.to())) {
-            long index = next;
-            bytes += damage.readOrRecord(index, () -> wal.sealedFiles().bytesOf(index));
-            entries++;
+    private void measure(List<Row> step, LogStateMachine index) {
+        // Before the index is read, so that no removal is missed, and a damaged file does not hold up the other
+        // segments.
+        for (Row row : step) {
+            row.removedBytes.set(0);
+            row.outdated = false;
         }
-        row.liveBytes = bytes;
-        row.meanEntryBytes = bytes / Math.max(1, entries);
-        measuredEntries += entries;
+        Iterator<LiveCount> counts = LiveCount.of(
+                        index, step.stream().map(row -> row.part.lsns()).toList())
+                .iterator();
+        Function<Part, Content> known = cleaned.present();
+        for (Row row : step) {
+            LiveCount count = counts.next();
+            long padding =
+                    row.last != null ? row.last.paddingBytes : wal.sealedFiles().paddingBytes(row.part);
+            long content = Math.max(0, row.part.bytes() - padding - FILE_BYTES);
+            row.last = new Measured(
+                    row.part, padding, Math.max(0, content - liveBytes(content, count, known.apply(row.part))), count);
+            measuredBatches += count.batches;
+        }
     }
 
-    /** Returns the number of entries whose size has been looked up so far. */
-    long measuredEntries() {
-        return measuredEntries;
+    /** A cleaned segment shows how far off the estimate is. Without this correction, it might be cleaned again and again. */
+    private long liveBytes(long contentBytes, LiveCount count, Content known) {
+        boolean canShrinkNow = known.records() == Content.UNKNOWN && state.version() >= StateVersion.REDUCED_ENTRIES;
+        return known.estimatedBytes() <= 0 || canShrinkNow
+                ? count.bytes
+                : (long) Math.ceil((double) contentBytes * count.bytes / known.estimatedBytes());
     }
 
-    /** Returns the segments before an entry that are known to be worth cleaning, in order. */
-    List<MostlyDead> mostlyDead(long limit) {
-        return rowsBefore(limit).stream()
-                .filter(row -> row.liveBytes <= mostLiveBytes(row.part))
-                .map(row -> new MostlyDead(row.part, row.liveBytes))
+    /** Returns the number of batches that have been looked at so far. */
+    long measuredBatches() {
+        return measuredBatches;
+    }
+
+    /** Returns the measured segments before an entry that some log needs, in order. */
+    List<Measured> before(long end) {
+        return rowsBefore(end).stream()
+                .flatMap(row -> Stream.ofNullable(row.last))
                 .toList();
     }
 
     /** Brings the rows in line with the WAL, and returns those of the segments that may be cleaned. */
-    private List<Row> rowsBefore(long limit) {
+    private List<Row> rowsBefore(long end) {
         long needed = state.neededLsn(); // the segments before it are deleted whole
         List<Part> parts = wal.sealedFiles().parts().stream()
-                .filter(part -> mostLiveBytes(part) >= 0 && part.lsns().to() > needed)
+                .filter(part -> !part.isHole() && part.lsns().to() > needed)
                 .toList();
-        Set<Part> present = parts.stream().collect(Collectors.toSet());
+        Set<Part> present = new HashSet<>(parts);
         rows.values().removeIf(row -> !present.contains(row.part));
         return parts.stream()
-                .filter(part -> part.lsns().to() <= limit
+                .filter(part -> part.lsns().to() <= end
                         && damage.firstFrom(part.lsns().from()) >= part.lsns().to())
                 .map(part -> rows.computeIfAbsent(part.lsns().from(), _ -> new Row(part)))
                 .toList();

@@ -30,7 +30,9 @@ public record Alarm(String node, Kind kind, long sinceMs, boolean cleared) {
                 "the store at tier.location fails, does not answer or is not configured, so records stay on the disks and archived ones cannot be read; see the member's log"),
         ARCHIVE_DAMAGE("the store at tier.location lacks a pack or returns wrong bytes; see 'walnut cluster damage'"),
         ARCHIVE_SHARED(
-                "another copy of the cluster's data directories has used tier.location, so no pack is deleted; see 'walnut cluster archive'");
+                "another copy of the cluster's data directories has used tier.location, so no pack is deleted; see 'walnut cluster archive'"),
+        ERASURE(
+                "removed records may stay in the member's files for longer than storage.erase-within allows; see the member's log");
 
         private final String advice;
 

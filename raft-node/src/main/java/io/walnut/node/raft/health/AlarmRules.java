@@ -88,7 +88,8 @@ public final class AlarmRules {
                                                 | Alarm.Kind.HEAP.bit()
                                                 | Alarm.Kind.ARCHIVE.bit()
                                                 | Alarm.Kind.ARCHIVE_DAMAGE.bit()
-                                                | Alarm.Kind.ARCHIVE_SHARED.bit()))
+                                                | Alarm.Kind.ARCHIVE_SHARED.bit()
+                                                | Alarm.Kind.ERASURE.bit()))
                                 == 0
                         && !other.health().slowSyncs()
                         && other.health().syncMicros() * TIMES_SLOWER <= slow.syncMicros())

@@ -107,6 +107,7 @@ public final class MemberHealth {
         return (storageFull().isPresent() ? Alarm.Kind.NO_SPACE.bit() : 0)
                 | (access.warnings().isEmpty() ? 0 : Alarm.Kind.SECURITY.bit())
                 | archiveAlarms
+                | (maintenance.isErasureOverdue() ? Alarm.Kind.ERASURE.bit() : 0)
                 | (heapNearlyFull ? Alarm.Kind.HEAP.bit() : 0)
                 | (slowDisk().isPresent() ? Alarm.Kind.SLOW_DISK.bit() : 0)
                 | (maintenance.lostRanges() > 0 ? Alarm.Kind.LOST_RECORDS.bit() : 0)

@@ -3,6 +3,7 @@ package io.walnut.node.raft.repair;
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.wal.WalRecord;
+import io.walnut.wal.logs.command.ReducedEntry;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
@@ -83,7 +84,9 @@ final class EntryFetcher {
         List<TermIndex> own = ownEntries(index);
         return allResponses()
                 .flatMap(response -> response.copies(index)
-                        .filter(copy -> copy.tag() != EntryTag.ACCEPTED_LOSS && response.proves(copy, committed, own)))
+                        .filter(copy -> copy.tag() != EntryTag.ACCEPTED_LOSS
+                                && response.proves(copy, committed, own)
+                                && hasEnough(copy)))
                 .findFirst()
                 .orElse(null);
     }
@@ -113,6 +116,30 @@ final class EntryFetcher {
                         .allMatch(copy -> copy.tag() == EntryTag.ACCEPTED_LOSS || RepairResponse.rulesOut(copy, own))
                 && responses.values().stream()
                         .allMatch(response -> response.snapshot() <= applied || response.snapshot() < index);
+    }
+
+    /** A reduced copy can be neither applied nor sent, and may lack records that a snapshot of this member still needs. */
+    private boolean hasEnough(WalRecord copy) {
+        return !EntryTag.isReduced(copy.tag())
+                || (copy.lsn() < store.floor()
+                        && reducedAt(copy)
+                                <= Math.min(store.applied(), store.snapshots().oldestIndex()));
+    }
+
+    /** Whether there is a reduced copy that would do after a new snapshot. */
+    boolean needsSnapshot(long index) {
+        return copies(index)
+                .filter(copy -> EntryTag.isReduced(copy.tag()))
+                .mapToLong(EntryFetcher::reducedAt)
+                .anyMatch(at -> at > store.snapshots().oldestIndex() && at <= store.applied());
+    }
+
+    private static long reducedAt(WalRecord copy) {
+        try {
+            return ReducedEntry.decode(copy.payload()).snapshotLsn();
+        } catch (IOException e) {
+            return Long.MAX_VALUE; // no state can use it
+        }
     }
 
     /** Whether an operator has accepted the loss of the entry at another member. */

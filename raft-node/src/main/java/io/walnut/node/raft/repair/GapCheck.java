@@ -1,6 +1,7 @@
 package io.walnut.node.raft.repair;
 
 import io.walnut.node.raft.clean.LiveEntries;
+import io.walnut.node.raft.clean.ProgressFile;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.storage.Damage;
 import io.walnut.wal.LsnRange;

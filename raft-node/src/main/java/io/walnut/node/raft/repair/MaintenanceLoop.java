@@ -1,6 +1,7 @@
 package io.walnut.node.raft.repair;
 
 import io.walnut.node.net.RateLimitedWarnings;
+import io.walnut.node.raft.clean.Cleaner;
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.wal.WalClosedException;
 import io.walnut.wal.WalRangeException;
@@ -25,6 +26,7 @@ import org.slf4j.LoggerFactory;
  */
 final class MaintenanceLoop {
     private static final Logger LOG = LoggerFactory.getLogger(MaintenanceLoop.class);
+    private static final long CLEANER_BYTES_PER_SECOND = 32 << 20;
 
     /** @param action completes the message "cannot ..." */
     private record Turn(String action, Job job) {}
@@ -34,6 +36,8 @@ final class MaintenanceLoop {
     final ScrubJob scrub;
     final RepairJob repair;
     final CleaningJob cleaning;
+    final ErasureJob erasure;
+    final Cleaner cleaner;
     private final GapJob gaps;
     private final SnapshotJob snapshots;
     private final OtherMembers others;
@@ -61,7 +65,9 @@ final class MaintenanceLoop {
         this.repair = new RepairJob(store, others, snapshots);
         var index = new IndexRepair(store, others, clock, snapshots, this::indexRebuilt);
         this.scrub = new ScrubJob(store, clock, gapCheck, index, repair, snapshots);
-        this.cleaning = new CleaningJob(store, clock, this::allSupportGaps, this::segmentsRewritten);
+        this.cleaner = new Cleaner(store, this::paceCleaner);
+        this.cleaning = new CleaningJob(store, clock, cleaner, this::allSupportGaps);
+        this.erasure = new ErasureJob(store, clock, cleaner);
         this.turns = List.of(
                 new Turn("repair its index", index),
                 new Turn("check its log", gaps),
@@ -69,7 +75,8 @@ final class MaintenanceLoop {
                 new Turn("scrub its log", scrub),
                 new Turn("repair its log", repair),
                 new Turn("delete dropped segments", new DroppedSegmentsJob(store)),
-                new Turn("clean its log", cleaning),
+                new Turn("clean its log", rewriting(cleaning)),
+                new Turn("erase removed records", rewriting(erasure)),
                 new Turn("take a snapshot", new VotersJob(store)),
                 new Turn("renew its snapshot", this::renewSnapshots));
     }
@@ -89,7 +96,7 @@ final class MaintenanceLoop {
             return true;
         }
         answered = requestsBeforeRound;
-        return !scrub.isIdle() || isBusy() || !repair.hasTriedAll();
+        return !scrub.isIdle() || erasure.isProgressing(now) || isBusy() || !repair.hasTriedAll();
     }
 
     private void attempt(Turn turn, long now) {
@@ -126,10 +133,24 @@ final class MaintenanceLoop {
         snapshots.filesChanged();
     }
 
-    private void segmentsRewritten() {
-        snapshots.filesChanged();
-        gaps.filesChanged();
-        scrub.segmentsChanged();
+    private void paceCleaner(int bytes) {
+        clock.pace(bytes, Math.max(CLEANER_BYTES_PER_SECOND, erasure.bytesPerSecond()));
+    }
+
+    /** Tells the other jobs when this one has replaced segments. */
+    private Job rewriting(Job job) {
+        return now -> {
+            long before = cleaner.rewrites();
+            try {
+                job.step(now);
+            } finally {
+                if (cleaner.rewrites() != before) {
+                    snapshots.filesChanged();
+                    gaps.filesChanged();
+                    scrub.segmentsChanged();
+                }
+            }
+        };
     }
 
     /** An older version does not start on a snapshot with cleaned segments. */

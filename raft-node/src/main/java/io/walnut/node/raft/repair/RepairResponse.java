@@ -12,6 +12,7 @@ import io.walnut.wal.WalGapException;
 import io.walnut.wal.WalRangeException;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.WalTrimmedException;
+import io.walnut.wal.logs.command.ReducedEntry;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -233,12 +234,23 @@ record RepairResponse(
             if (crc != crc(payload)) {
                 throw new IOException("the copy of entry " + index + " has a wrong checksum");
             }
-            LogEntryProto entry = EntryBytes.decode(payload);
-            if (EntryTag.of(entry) != tag || (tag != EntryTag.ACCEPTED_LOSS && entry.getIndex() != index)) {
-                throw new IOException("found entry " + TermIndex.valueOf(entry) + ", expected entry " + index
-                        + " of term " + EntryTag.term(tag));
-            }
+            requireEntry(payload, index, tag);
             entries.accept(index, new WalRecord(index, tag, payload));
+        }
+    }
+
+    private static void requireEntry(ByteBuffer payload, long index, long tag) throws IOException {
+        if (EntryTag.isReduced(tag)) {
+            long found = ReducedEntry.decode(payload).lsn();
+            if (found != index) {
+                throw new IOException("found the reduced entry " + found + ", expected entry " + index);
+            }
+            return;
+        }
+        LogEntryProto entry = EntryBytes.decode(payload);
+        if (EntryTag.of(entry) != tag || (tag != EntryTag.ACCEPTED_LOSS && entry.getIndex() != index)) {
+            throw new IOException("found entry " + TermIndex.valueOf(entry) + ", expected entry " + index + " of term "
+                    + EntryTag.term(tag));
         }
     }
 

@@ -45,6 +45,7 @@ final class RepairRound {
     private long repaired;
     private boolean changed;
     private boolean rewriting;
+    private boolean needsSnapshot;
     private long lastUnsendable = -1;
 
     /**
@@ -105,13 +106,13 @@ final class RepairRound {
             throw unreadableIndex;
         }
         // After a snapshot, a restart does not need the missing entries. After a purge, followers do not either.
-        if (lastUnsendable >= 0 || damage.firstFrom(store.snapshotIndex() + 1) <= store.applied()) {
+        if (needsSnapshot || lastUnsendable >= 0 || damage.firstFrom(store.snapshotIndex() + 1) <= store.applied()) {
             long index = store.replaceSnapshots();
             if (lastUnsendable >= 0) {
                 store.log().catchingUp().cannotSend(lastUnsendable);
                 store.log().purgeAllBefore(index);
             }
-            changed |= store.floor() > floor;
+            changed |= needsSnapshot || store.floor() > floor;
         }
         answered.removeAll(silent);
         return new Result(lost, repaired, changed, rewriting, answered);
@@ -138,10 +139,14 @@ final class RepairRound {
                     index < suspects.to(range);
                     index = needed.next(index + 1, suspects.to(range))) {
                 try {
-                    if (store.wal().read(index).tag() == EntryTag.ACCEPTED_LOSS) {
+                    WalRecord own = store.wal().read(index);
+                    if (own.tag() == EntryTag.ACCEPTED_LOSS || EntryTag.isReduced(own.tag())) {
                         cannotSend(index);
                     }
-                    continue;
+                    if (!cannotApply(own)) {
+                        continue;
+                    }
+                    gaps++;
                 } catch (WalGapException e) {
                     gaps++;
                 } catch (WalIoException e) {
@@ -164,6 +169,7 @@ final class RepairRound {
                 }
                 missing.add(index, index + 1);
                 cannotSend(index);
+                needsSnapshot |= fetcher.needsSnapshot(index);
                 if (countsAsLost(fetcher, index)) {
                     lostEverywhere.add(index, index + 1);
                 }
@@ -176,6 +182,11 @@ final class RepairRound {
         }
         damage.narrow(lsns.from(), lsns.to(), part.isHole() ? suspects : missing.build());
         lost = lost.union(lostEverywhere.build());
+    }
+
+    /** A member that has lost its snapshots must apply again what it has reduced. */
+    private boolean cannotApply(WalRecord own) {
+        return EntryTag.isReduced(own.tag()) && own.lsn() > Math.max(store.applied(), store.snapshotIndex());
     }
 
     /** Notes an entry that this member lacks. Once it is applied, a follower can be sent a snapshot in its place. */
@@ -277,8 +288,12 @@ final class RepairRound {
         public @Nullable WalRecord from(long from) throws IOException {
             for (long index = Math.max(from, store.wal().startLsn()); index < lsns.to(); index++) {
                 WalIoException unreadable = null;
+                WalRecord own = null;
                 try {
-                    return store.wal().read(index);
+                    own = store.wal().read(index);
+                    if (!cannotApply(own)) {
+                        return own;
+                    }
                 } catch (WalGapException e) {
                     long gapEnd = Math.min(e.gap().lsns().to(), lsns.to());
                     long next = needed.next(index, gapEnd);
@@ -312,6 +327,9 @@ final class RepairRound {
                     throw unreadable;
                 }
                 missing.add(index, index + 1);
+                if (own != null) {
+                    return own; // it may be the last copy of its live records
+                }
             }
             return null;
         }

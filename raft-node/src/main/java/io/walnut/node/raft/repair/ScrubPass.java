@@ -1,5 +1,6 @@
 package io.walnut.node.raft.repair;
 
+import io.walnut.node.raft.clean.ProgressFile;
 import io.walnut.node.raft.storage.Damage;
 import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.Wal;

@@ -128,7 +128,8 @@ final class SnapshotFiles {
         return false;
     }
 
-    private static Set<Object> segments(Path directory) throws IOException {
+    /** Returns the keys of the segment files in a directory. */
+    static Set<Object> segments(Path directory) throws IOException {
         Set<Object> keys = new HashSet<>();
         for (Path file : list(directory)) {
             try {

@@ -1,6 +1,7 @@
 package io.walnut.node.raft.repair;
 
 import io.walnut.node.raft.clean.MemberStore;
+import io.walnut.node.raft.clean.SpaceUse;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.Damage;
 import io.walnut.node.raft.transport.PeerRequests;
@@ -196,6 +197,28 @@ public final class StorageMaintenance {
         request(() -> running().repair.acceptLoss(entries));
     }
 
+    /** Begins to remove the padding of the newest entries. */
+    public void pack() {
+        request(running().cleaning::requestPacking);
+    }
+
+    public SpaceUse spaceUse() {
+        MaintenanceLoop current = loop;
+        return current == null ? SpaceUse.UNKNOWN : current.cleaning.spaceUse();
+    }
+
+    /** Returns the size of all segments that the cleaner has written since the start. */
+    public long rewrittenBytes() {
+        MaintenanceLoop current = loop;
+        return current == null ? 0 : current.cleaner.writtenBytes();
+    }
+
+    /** Whether removed records may stay in this member's files for longer than {@code storage.erase-within} allows. */
+    public boolean isErasureOverdue() {
+        MaintenanceLoop current = loop;
+        return current != null && current.erasure.isOverdue();
+    }
+
     public Progress progress() {
         MaintenanceLoop current = loop;
         return current == null
@@ -206,7 +229,7 @@ public final class StorageMaintenance {
                         current.failure(),
                         current.scrub.scrubbedBytes(),
                         current.repair.repairedEntries(),
-                        current.cleaning.freedBytes());
+                        current.cleaner.freedBytes());
     }
 
     /** Returns the first damaged places. */

@@ -441,6 +441,11 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         return valid.isEmpty() ? Optional.empty() : valid.getFirst().configuration();
     }
 
+    /** Returns the index of the oldest snapshot that a start could load, or -1. */
+    public long oldestIndex() {
+        return valid.stream().mapToLong(Snapshot::index).min().orElse(-1);
+    }
+
     @Override
     public long trimFloor() {
         return valid.stream().mapToLong(Snapshot::floor).min().orElse(0);

@@ -1,6 +1,7 @@
 package io.walnut.node.raft.storage;
 
 import io.walnut.node.raft.entry.ProtoFieldScanner;
+import io.walnut.wal.logs.command.ReducedEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
@@ -23,9 +24,13 @@ public final class EntryBytes {
     /**
      * Finds the command in a serialized entry without parsing the rest.
      *
-     * @return a slice of {@code entry}, or empty if the entry holds a configuration or a commit index
+     * @return a slice of {@code entry}, or empty if the entry holds a configuration or a commit index. A {@link ReducedEntry} is
+     *     returned whole
      */
     public static Optional<ByteBuffer> command(ByteBuffer entry) {
+        if (ReducedEntry.isIn(entry)) {
+            return Optional.of(entry.slice());
+        }
         return ProtoFieldScanner.find(entry, LogEntryProto.STATEMACHINELOGENTRY_FIELD_NUMBER)
                 .flatMap(part -> ProtoFieldScanner.find(part, StateMachineLogEntryProto.LOGDATA_FIELD_NUMBER));
     }

@@ -1,5 +1,6 @@
 package io.walnut.node.raft.storage;
 
+import io.walnut.wal.logs.command.ReducedEntry;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -13,7 +14,19 @@ public final class EntryTag {
     /** The tag of the empty record that takes the place of an entry whose loss was accepted. No entry has term 0. */
     public static final long ACCEPTED_LOSS = 0;
 
+    /** The kind of a {@link ReducedEntry}. */
+    private static final int REDUCED = 127;
+
     private EntryTag() {}
+
+    /** Returns the tag of what the cleaner leaves of an entry. */
+    public static long reduced(long tag) {
+        return term(tag) << 8 | REDUCED;
+    }
+
+    public static boolean isReduced(long tag) {
+        return (tag & 0xff) == REDUCED;
+    }
 
     public static long of(LogEntryProto entry) {
         return of(entry.getTerm(), entry.getLogEntryBodyCase());
@@ -34,7 +47,7 @@ public final class EntryTag {
             case STATEMACHINELOGENTRY -> "state-machine";
             case CONFIGURATIONENTRY -> "configuration";
             case METADATAENTRY -> "metadata";
-            case LOGENTRYBODY_NOT_SET -> "unknown"; // no entry has this tag
+            case LOGENTRYBODY_NOT_SET -> isReduced(tag) ? "reduced" : "unknown";
         };
     }
 
@@ -44,7 +57,7 @@ public final class EntryTag {
 
     /** Whether a node may have written this tag. Other programs that use the WAL have tags of their own. */
     public static boolean isOfNode(long tag) {
-        return term(tag) > 0 && kind(tag) != LogEntryBodyCase.LOGENTRYBODY_NOT_SET;
+        return term(tag) > 0 && (isReduced(tag) || kind(tag) != LogEntryBodyCase.LOGENTRYBODY_NOT_SET);
     }
 
     static LogEntryBodyCase kind(long tag) {

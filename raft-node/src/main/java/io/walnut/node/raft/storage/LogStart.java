@@ -5,12 +5,14 @@ import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
+import io.walnut.wal.SealedFiles;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.Consumer;
+import java.util.stream.LongStream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -20,6 +22,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Fits the WAL to the latest snapshot when the log is opened or a snapshot is installed, and finds the entries that Ratis needs at the start. */
 final class LogStart {
+    /** A start reads at most this much in search of reduced entries. */
+    private static final long MAX_SEARCHED_BYTES = 64 << 20;
+
     private final Wal wal;
     private final SnapshotSource snapshots;
     private final VisibleEntries visible;
@@ -110,14 +115,34 @@ final class LogStart {
         return snapshot;
     }
 
-    /** Whether both entries can be read, and no entry between them was cleaned away or lost. */
+    /** Whether both entries can be read, and no entry between them was cleaned or lost. */
     private boolean isIntact(long from, long to) throws WalException {
-        return wal.sealedFiles().parts().stream()
-                        .noneMatch(part -> (part.isHole() || part.hasGaps())
-                                && part.lsns().to() > from
-                                && part.lsns().from() <= to)
-                && hasTerm(from)
-                && hasTerm(to);
+        long searchedBytes = 0;
+        for (SealedFiles.Part part : wal.sealedFiles().parts()) {
+            long first = Math.max(from, part.lsns().from());
+            long end = Math.min(to + 1, part.lsns().to());
+            if (first < end && (part.isHole() || part.hasGaps())) {
+                return false;
+            }
+            if (first < end && !wal.sealedFiles().isOriginal(part)) {
+                searchedBytes += part.bytes()
+                        * (end - first)
+                        / (part.lsns().to() - part.lsns().from());
+                if (searchedBytes > MAX_SEARCHED_BYTES
+                        || LongStream.range(first, end).anyMatch(this::isReduced)) {
+                    return false;
+                }
+            }
+        }
+        return hasTerm(from) && hasTerm(to);
+    }
+
+    private boolean isReduced(long index) {
+        try {
+            return EntryTag.isReduced(wal.tag(index));
+        } catch (WalException e) {
+            return false; // the repair deals with it when a follower needs it
+        }
     }
 
     private boolean hasTerm(long index) throws WalException {

@@ -2,8 +2,7 @@ package io.walnut.node.raft.storage;
 
 import io.walnut.wal.Wal;
 import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.MalformedException;
-import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.BatchReader;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -25,11 +24,14 @@ public final class SharedEntries {
 
     /** Each array has one element per batch. */
     @SuppressWarnings("ArrayRecordComponent")
-    private record Layout(int[] positions, int[] writerChecksums, int[] checksums) {
-        static final Layout NOT_SHARED = new Layout(new int[0], new int[0], new int[0]);
+    private record Layout(int entryBytes, int[] positions, int[] lengths, int[] writerChecksums, int[] checksums) {
+        static Layout notShared(int entryBytes) {
+            int[] none = {};
+            return new Layout(entryBytes, none, none, none, none);
+        }
 
         long heapBytes() {
-            return LAYOUT_OVERHEAD_BYTES + 3L * Integer.BYTES * positions.length;
+            return LAYOUT_OVERHEAD_BYTES + 4L * Integer.BYTES * positions.length;
         }
     }
 
@@ -46,10 +48,14 @@ public final class SharedEntries {
 
     /** Takes note of a committed and verified entry, of which {@code command} is a slice. */
     public void learn(long lsn, ByteBuffer entry, ByteBuffer command) {
-        if (entry.remaining() < MIN_ENTRY_BYTES || get(lsn) != null) {
+        if (entry.remaining() < MIN_ENTRY_BYTES) {
             return;
         }
-        List<AppendItem> items = items(command);
+        Layout known = get(lsn);
+        if (known != null && known.entryBytes == entry.remaining()) { // otherwise the cleaner has reduced it
+            return;
+        }
+        List<AppendItem> items = BatchReader.itemsIfAny(command);
         if (items.size() < MIN_LOGS
                 || items.stream()
                                 .map(AppendItem::logId)
@@ -57,16 +63,20 @@ public final class SharedEntries {
                                 .limit(MIN_LOGS)
                                 .count()
                         < MIN_LOGS) {
-            put(lsn, Layout.NOT_SHARED);
+            put(lsn, Layout.notShared(entry.remaining()));
             return;
         }
         long start = MemorySegment.ofBuffer(entry).address();
         put(
                 lsn,
                 new Layout(
+                        entry.remaining(),
                         items.stream()
                                 .mapToInt(item -> (int)
                                         (MemorySegment.ofBuffer(item.bytes()).address() - start))
+                                .toArray(),
+                        items.stream()
+                                .mapToInt(item -> item.bytes().remaining())
                                 .toArray(),
                         items.stream().mapToInt(AppendItem::crc32c).toArray(),
                         items.stream()
@@ -74,26 +84,14 @@ public final class SharedEntries {
                                 .toArray()));
     }
 
-    private static List<AppendItem> items(ByteBuffer command) {
-        try {
-            return switch (Command.decode(command)) {
-                case Command.Append append -> append.items();
-                case Command.Transaction transaction -> transaction.items();
-                default -> List.of();
-            };
-        } catch (MalformedException e) {
-            return List.of(); // the reader of the command reports it
-        }
-    }
-
     /** Returns a batch without its producer and conditions, or null if its entry is unknown or its bytes are wrong. */
     public @Nullable AppendItem read(Wal wal, long logId, BatchLocation batch) throws IOException {
         Layout layout = get(batch.lsn());
         int slot = batch.slot();
-        if (layout == null || slot >= layout.positions.length) {
+        if (layout == null || slot >= layout.positions.length || layout.lengths[slot] == 0) {
             return null;
         }
-        return wal.readUnverified(batch.lsn(), layout.positions[slot], batch.bytes())
+        return wal.readUnverified(batch.lsn(), layout.positions[slot], layout.lengths[slot])
                 .filter(found -> checksum(logId, batch.count(), found) == layout.checksums[slot])
                 .map(found -> new AppendItem(logId, 0, 0, 0, batch.count(), layout.writerChecksums[slot], found))
                 .orElse(null);
@@ -114,9 +112,8 @@ public final class SharedEntries {
     }
 
     private synchronized void put(long lsn, Layout layout) {
-        if (layouts.putIfAbsent(lsn, layout) == null) {
-            bytes += layout.heapBytes();
-        }
+        Layout old = layouts.put(lsn, layout);
+        bytes += layout.heapBytes() - (old == null ? 0 : old.heapBytes());
         while (bytes > maxBytes) {
             bytes -= layouts.pollFirstEntry().getValue().heapBytes();
         }

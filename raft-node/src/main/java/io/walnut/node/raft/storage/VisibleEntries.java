@@ -9,6 +9,7 @@ import io.walnut.wal.WalException;
 import io.walnut.wal.WalRangeException;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.WalTrimmedException;
+import io.walnut.wal.logs.command.ReducedEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -125,7 +126,7 @@ final class VisibleEntries {
 
     /** Loads an entry's tag from the WAL into the cache. Call this for each entry in order, up to the last one, before any append. */
     long cacheTag(long index) throws WalException {
-        long tag = damage.isRepairable() ? readableTag(index) : wal.tag(index);
+        long tag = damage.isRepairable() ? readableTag(index) : requireEntry(wal.tag(index), index);
         tags.put(index, tag);
         return tag;
     }
@@ -189,7 +190,7 @@ final class VisibleEntries {
         ByteBuffer bytes =
                 mapped ? wal.borrow(index, releases::add) : wal.read(index).payload();
         try {
-            if (!bytes.hasRemaining()) {
+            if (!bytes.hasRemaining() || ReducedEntry.isIn(bytes)) {
                 throw lost(index);
             }
             return Entry.at(bytes, memory);
@@ -224,16 +225,16 @@ final class VisibleEntries {
         }));
     }
 
-    /** Ratis must never see the placeholder of an accepted loss. Reporting it as damage makes the repair purge the log beyond it. */
+    /** Ratis must never see a reduced entry or an accepted loss. Reporting it as damage makes the repair purge the log beyond it. */
     private static long requireEntry(long tag, long index) throws WalCorruptException {
-        if (tag == EntryTag.ACCEPTED_LOSS) {
+        if (tag == EntryTag.ACCEPTED_LOSS || EntryTag.isReduced(tag)) {
             throw lost(index);
         }
         return tag;
     }
 
     private static WalCorruptException lost(long index) {
-        return new WalCorruptException("entry " + index + " is lost");
+        return new WalCorruptException("entry " + index + " is lost, or was cleaned");
     }
 
     @Nullable

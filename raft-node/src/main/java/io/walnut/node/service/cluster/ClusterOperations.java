@@ -5,6 +5,7 @@ import io.walnut.node.raft.MemberReports;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RatisMember;
 import io.walnut.node.raft.SegmentMap;
+import io.walnut.node.raft.clean.SpaceUse;
 import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.service.CallContext;
@@ -189,12 +190,21 @@ public final class ClusterOperations {
     }
 
     private NodeStatus.@Nullable DiskSpace diskSpace() {
+        SpaceUse use = group.storage().spaceUse();
+        SpaceUse.Segments sealed = use.segments();
         return group.walSize()
                 .map(size -> new NodeStatus.DiskSpace(
                         size.bytes(),
                         size.unneededBytes(),
                         group.health().freeDiskBytes(),
-                        group.logs().pages().index().oldestLog().orElse("")))
+                        group.logs().pages().index().oldestLog().orElse(""),
+                        new NodeStatus.SealedSpace(
+                                sealed.liveBytes(),
+                                sealed.deadBytes(),
+                                sealed.paddingBytes(),
+                                sealed.cleanableBytes() + sealed.packableBytes(),
+                                use.dueBytes()),
+                        use.largestLogs()))
                 .orElse(null);
     }
 

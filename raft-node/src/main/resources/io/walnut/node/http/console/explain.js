@@ -9,7 +9,7 @@ const QUESTIONS = [
   {route: 'why-lagging', title: () => 'Is a member behind?'},
   {route: 'can-stop', title: node => `Can I stop ${node}?`, aboutMember: true},
   {route: 'why-not-leader', title: node => `Does ${node} lead, or why not?`, aboutMember: true, neutral: true},
-  {route: 'disk', title: () => 'How are the disks?'},
+  {route: 'disk', title: () => 'What takes the disks?'},
 ].map(question => ({...question, get: latestOnly(), answer: null}));
 
 let asked = false;

@@ -7,7 +7,6 @@ import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.command.Command;
-import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -41,14 +40,6 @@ class LiveEntriesTest {
         assertThat(found).containsExactly(5L, WINDOW - 1, WINDOW, 7 * WINDOW + 3, FLOOR, FLOOR + 1);
         assertThat(live.contains(5)).isTrue();
         assertThat(live.contains(6)).isFalse();
-    }
-
-    @Test
-    void aCopyKeepsEntriesThatDieLater() {
-        OffsetRanges copy = new LiveEntries(state, FLOOR, List.of()).copy(new LsnRange(0, FLOOR));
-        apply(FLOOR, new Command.Delete("log", 1));
-        assertThat(copy.offsets()).isEqualTo(LIVE.size());
-        assertThat(LIVE).allMatch(lsn -> copy.next(lsn) == lsn);
     }
 
     @Test

@@ -64,7 +64,7 @@ class SegmentJoinerTest {
         long end = log.wal.endLsn();
         for (List<LsnRange> plan = joiner.plan(end, end); !plan.isEmpty(); plan = joiner.plan(end, end)) {
             for (LsnRange run : plan) {
-                assertThat(joiner.join(run)).isTrue();
+                assertThat(join(run)).isTrue();
             }
         }
     }
@@ -139,7 +139,7 @@ class SegmentJoinerTest {
         assertThat(joiner.plan(40, 4)).containsExactly(new LsnRange(4, 40));
         assertThat(joiner.plan(40, 37)).containsExactly(new LsnRange(0, 36));
 
-        assertThat(joiner.join(new LsnRange(0, 36))).isTrue();
+        assertThat(join(new LsnRange(0, 36))).isTrue();
         assertThatThrownBy(() -> log.wal.read(2)).isInstanceOf(WalGapException.class);
         assertHas(0, 2);
         assertHas(3, 40);
@@ -155,5 +155,12 @@ class SegmentJoinerTest {
         joinAll();
         assertThat(log.parts()).hasSize(4);
         assertHas(3, 20);
+    }
+
+    private boolean join(LsnRange run) throws IOException {
+        return log.wal
+                .sealedFiles()
+                .pack(run, from -> joiner.firstEntry(from, run.to()))
+                .isPresent();
     }
 }

@@ -31,11 +31,11 @@ class SegmentUsageTest {
         for (int segment = 0; segment < SEGMENTS; segment++) {
             log.append(1, 10);
             for (int i = 0; i < BUSY; i++) {
-                log.append(2, 200);
+                log.append(2, 2_000);
             }
             log.wal.roll();
         }
-        usage = SegmentUsage.of(log.wal, log.state, log.damage);
+        usage = SegmentUsage.of(log.wal, log.state, log.damage, new CleanedSegments(log.wal, directory));
     }
 
     @AfterEach
@@ -45,13 +45,14 @@ class SegmentUsageTest {
 
     /** Returns the number of entries that were looked at. */
     private long measure() throws IOException {
-        long before = usage.measuredEntries();
+        long before = usage.measuredBatches();
         assertThat(usage.measure(log.wal.endLsn())).isFalse();
-        return usage.measuredEntries() - before;
+        return usage.measuredBatches() - before;
     }
 
     private List<LsnRange> mostlyDead() {
-        return usage.mostlyDead(log.wal.endLsn()).stream()
+        return usage.before(log.wal.endLsn()).stream()
+                .filter(SegmentUsage.Measured::isWorthCleaning)
                 .map(segment -> segment.part().lsns())
                 .toList();
     }
@@ -61,7 +62,7 @@ class SegmentUsageTest {
         assertThat(measure()).isEqualTo(SEGMENTS * (BUSY + 1));
         assertThat(measure()).isZero();
 
-        log.apply(new Command.Trim("busy", 2, 30));
+        log.apply(new Command.Trim("busy", 2, 3));
         assertThat(measure()).isZero();
         assertThat(mostlyDead()).isEmpty();
 
@@ -75,7 +76,7 @@ class SegmentUsageTest {
     @Test
     void whatDiedBeforeARestartIsFound() throws IOException {
         log.apply(new Command.Delete("busy", 2));
-        usage = SegmentUsage.of(log.wal, log.state, log.damage);
+        usage = SegmentUsage.of(log.wal, log.state, log.damage, new CleanedSegments(log.wal, directory));
         assertThat(measure()).isEqualTo(SEGMENTS);
         assertThat(mostlyDead()).hasSize(SEGMENTS);
     }
@@ -83,8 +84,8 @@ class SegmentUsageTest {
     @Test
     void aSegmentOfEntriesThatNeverHadABatchIsFound() throws IOException {
         long _ = measure();
-        for (int i = 0; i < 100; i++) {
-            log.apply(new Command.CommitCursor("busy", 2, "reader", i));
+        for (int i = 0; i < 250; i++) {
+            log.apply(new Command.CommitCursor("busy", 2, "reader".repeat(20), i));
         }
         log.wal.roll();
         assertThat(measure()).isZero();
@@ -92,7 +93,7 @@ class SegmentUsageTest {
     }
 
     @Test
-    void theDailyPassMeasuresEverythingAgain() throws IOException {
+    void aSurveyMeasuresEverythingAgain() throws IOException {
         long all = measure();
         usage.outdate();
         assertThat(measure()).isEqualTo(all);

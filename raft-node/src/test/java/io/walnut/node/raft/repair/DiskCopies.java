@@ -1,7 +1,5 @@
 package io.walnut.node.raft.repair;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-
 import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.repair.EntryHistory.Proposal;
 import io.walnut.node.raft.snapshot.SnapshotImage;
@@ -13,38 +11,23 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.random.RandomGenerator;
 import org.apache.ratis.server.protocol.TermIndex;
 
 /** Finds the copies of entries by searching the members' files for their bytes, and damages any copy but the last good one. */
 final class DiskCopies {
-    /** The first byte of every entry. */
-    private static final int TERM_FIELD = 8;
-
     private final ScriptedRaft raft;
     private final Scheduler scheduler;
 
     /** Where each entry was last seen, so that most checks need no search. */
-    private final Map<TermIndex, Rot.Spot> lastSeen = new HashMap<>();
-
-    /** @param starts the positions at which an entry may begin */
-    private record Content(Path file, String bytes, List<Integer> starts) {
-        static Content of(Path file) throws IOException {
-            String bytes = Files.readString(file, ISO_8859_1);
-            List<Integer> starts = new ArrayList<>();
-            for (int at = bytes.indexOf(TERM_FIELD); at >= 0; at = bytes.indexOf(TERM_FIELD, at + 1)) {
-                starts.add(at);
-            }
-            return new Content(file, bytes, starts);
-        }
-    }
+    private final Map<TermIndex, StoredFrame> lastSeen = new HashMap<>();
 
     DiskCopies(ScriptedRaft raft, Scheduler scheduler) {
         this.raft = raft;
@@ -53,12 +36,12 @@ final class DiskCopies {
 
     /** Whether a member has the entry in its log, a quarantined file or a dropped segment, which are the sources of a repair. */
     boolean exists(Proposal entry) throws IOException {
-        if (lastSeen.containsKey(entry.id()) && isAt(entry, lastSeen.get(entry.id()))) {
+        if (lastSeen.containsKey(entry.id()) && lastSeen.get(entry.id()).isStillThere()) {
             return true;
         }
         for (SimulatedMember member : raft.members) {
             for (String directory : List.of("wal", DroppedSegments.DIRECTORY)) {
-                List<Rot.Spot> spots = find(entry, read(member.directory.resolve(directory), ""));
+                List<StoredFrame> spots = find(entry, read(member.directory.resolve(directory), ""));
                 if (!spots.isEmpty()) {
                     lastSeen.put(entry.id(), spots.getFirst());
                     return true;
@@ -68,30 +51,24 @@ final class DiskCopies {
         return false;
     }
 
-    private static boolean isAt(Proposal entry, Rot.Spot spot) throws IOException {
-        try (FileChannel file = FileChannel.open(spot.file())) {
-            ByteBuffer bytes = ByteBuffer.allocate(entry.bytes().length());
-            return file.read(bytes, spot.position()) == bytes.capacity()
-                    && new String(bytes.array(), ISO_8859_1).equals(entry.bytes());
-        } catch (NoSuchFileException e) {
-            return false;
-        }
-    }
-
-    /** Flips a bit of an entry in a member's log. */
+    /** Flips a bit of an entry in a member's log, which also damages the entries that share its frame. */
     void rot(SimulatedMember member, Proposal entry) throws IOException {
-        List<Rot.Spot> spots = find(entry, segments(member));
-        if (!spots.isEmpty() && wouldNotice(member, entry.index()) && canSpare(member, List.of(entry))) {
-            scheduler.say("A bit flips in " + member + "'s entry " + entry.index() + ".");
-            for (Rot.Spot spot : spots) {
-                new Rot.Spot(spot.file(), spot.position() + entry.bytes().length() - 1).flip();
+        List<StoredFrame> frames = find(entry, segments(member));
+        List<Proposal> victims = raft.history.proposed().stream()
+                .filter(other -> !find(other, frames).isEmpty())
+                .toList();
+        if (!frames.isEmpty() && wouldNotice(member, victims.getLast().index()) && canSpare(member, victims)) {
+            scheduler.say("A bit flips in " + member + "'s entries "
+                    + victims.stream().map(Proposal::index).toList() + ".");
+            for (StoredFrame frame : frames) {
+                frame.spot().flip();
             }
         }
     }
 
     /** Damages a whole file of a member that is down. Its next start may give up its whole log. */
     void wreck(SimulatedMember member, RandomGenerator random) throws IOException {
-        List<Content> segments = segments(member);
+        List<StoredFrame> segments = segments(member);
         List<Proposal> entries = raft.history.proposed().stream()
                 .filter(entry -> !find(entry, segments).isEmpty())
                 .toList();
@@ -99,7 +76,7 @@ final class DiskCopies {
             return;
         }
         Proposal entry = entries.get(random.nextInt(entries.size()));
-        Rot.Spot spot = find(entry, segments).getFirst();
+        Rot.Spot spot = find(entry, segments).getFirst().spot();
         String segment = member + "'s segment with entry " + entry.index();
         switch (random.nextInt(6)) {
             case 0 -> {
@@ -151,7 +128,7 @@ final class DiskCopies {
         left.removeIf(entry -> history.isDecided(entry.index()) && !history.isCommitted(entry.id()));
         for (SimulatedMember other : raft.members) {
             if (!other.equals(member)) {
-                List<Content> segments = segments(other);
+                List<StoredFrame> segments = segments(other);
                 long end = Math.min(
                         raft.promisedBy(other).getIndex() + 1, other.log.wal().endLsn());
                 left.removeIf(
@@ -163,29 +140,30 @@ final class DiskCopies {
         return left.isEmpty();
     }
 
-    private static List<Content> segments(SimulatedMember member) throws IOException {
+    private static List<StoredFrame> segments(SimulatedMember member) throws IOException {
         return read(member.directory.resolve("wal"), ".seg");
     }
 
-    private static List<Content> read(Path directory, String ending) throws IOException {
-        List<Content> files = new ArrayList<>();
+    private static List<StoredFrame> read(Path directory, String ending) throws IOException {
+        List<StoredFrame> files = new ArrayList<>();
         if (Files.exists(directory)) {
             for (Path file : Rot.files(directory, ending)) {
-                files.add(Content.of(file));
+                files.addAll(StoredFrame.allIn(file));
             }
         }
         return files;
     }
 
-    private static List<Rot.Spot> find(Proposal entry, List<Content> files) {
-        List<Rot.Spot> spots = new ArrayList<>();
-        for (Content content : files) {
-            for (int start : content.starts) {
-                if (content.bytes.startsWith(entry.bytes(), start)) {
-                    spots.add(new Rot.Spot(content.file, start));
+    private List<StoredFrame> find(Proposal entry, List<StoredFrame> frames) {
+        Set<String> records = raft.history.liveValues(entry);
+        List<StoredFrame> found = new ArrayList<>();
+        for (StoredFrame frame : frames) {
+            for (StoredFrame.StoredEntry stored : frame.entries()) {
+                if (stored.isCopy(entry, records)) {
+                    found.add(frame);
                 }
             }
         }
-        return spots;
+        return found;
     }
 }

@@ -2,8 +2,10 @@ package io.walnut.node.raft.repair;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import com.google.common.collect.LinkedHashMultimap;
 import com.google.common.collect.ListMultimap;
 import com.google.common.collect.MultimapBuilder;
+import com.google.common.collect.SetMultimap;
 import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.simulation.Violation;
 import io.walnut.wal.logs.command.Command;
@@ -14,6 +16,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.jspecify.annotations.NullUnmarked;
@@ -21,14 +24,22 @@ import org.jspecify.annotations.NullUnmarked;
 /** The model of {@link RepairWorld}: what leaders have proposed, what is committed, and which entries hold live records. */
 @NullUnmarked
 final class EntryHistory {
+    static final Pattern VALUE = Pattern.compile("<record \\d+ x*>");
+
     private final Map<TermIndex, Proposal> proposed = new LinkedHashMap<>();
     private final List<Proposal> committed = new ArrayList<>();
 
     /** For each log, its records by offset. */
-    private final ListMultimap<Long, Proposal> records =
+    private final ListMultimap<Long, Written> records =
             MultimapBuilder.treeKeys().arrayListValues().build();
 
-    private final Set<Proposal> live = new LinkedHashSet<>();
+    /** The values of each entry's live records. */
+    private final SetMultimap<Proposal, String> live = LinkedHashMultimap.create();
+
+    private final Set<String> removed = new LinkedHashSet<>();
+
+    /** A record. No two have the same value. */
+    private record Written(Proposal entry, String value) {}
 
     /**
      * An entry that a leader has tried to write.
@@ -38,6 +49,16 @@ final class EntryHistory {
      * @param bytes in ISO 8859-1, to search files for them
      */
     record Proposal(TermIndex id, TermIndex previous, Command command, String bytes) {
+        @Override
+        public boolean equals(Object other) {
+            return other instanceof Proposal that && id.equals(that.id);
+        }
+
+        @Override
+        public int hashCode() {
+            return id.hashCode();
+        }
+
         long index() {
             return id.getIndex();
         }
@@ -66,10 +87,19 @@ final class EntryHistory {
         commit(entry.previous);
         committed.add(entry);
         if (entry.command instanceof Command.Append append) {
-            records.put(append.items().getFirst().logId(), entry);
-            live.add(entry);
+            for (Command.AppendItem item : append.items()) {
+                VALUE.matcher(ISO_8859_1.decode(item.bytes().duplicate()))
+                        .results()
+                        .forEach(value -> {
+                            records.put(item.logId(), new Written(entry, value.group()));
+                            live.put(entry, value.group());
+                        });
+            }
         } else if (entry.command instanceof Command.Trim(String _, long logId, long offset)) {
-            records.get(logId).subList(0, (int) offset).forEach(live::remove);
+            records.get(logId).subList(0, (int) offset).forEach(record -> {
+                live.remove(record.entry, record.value);
+                removed.add(record.value);
+            });
         }
     }
 
@@ -98,6 +128,18 @@ final class EntryHistory {
     }
 
     Set<Proposal> live() {
-        return live;
+        return live.keySet();
+    }
+
+    Set<String> liveValues(Proposal entry) {
+        return live.get(entry);
+    }
+
+    boolean isRemoved(String value) {
+        return removed.contains(value);
+    }
+
+    String value(long logId, long offset) {
+        return records.get(logId).get((int) offset).value;
     }
 }

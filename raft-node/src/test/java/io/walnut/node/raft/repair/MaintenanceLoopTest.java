@@ -149,6 +149,7 @@ class MaintenanceLoopTest {
                 n1.directory,
                 n1.store.segmentBytes(),
                 () -> "",
-                new SpacePressure(n1.state, freeBytes, 1));
+                new SpacePressure(n1.state, freeBytes, 1),
+                Duration.ZERO);
     }
 }

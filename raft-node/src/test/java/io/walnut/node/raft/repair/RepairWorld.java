@@ -2,6 +2,8 @@ package io.walnut.node.raft.repair;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import io.walnut.node.pack.PackWriter;
+import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.repair.EntryHistory.Proposal;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.vote.DurableFiles;
@@ -11,12 +13,13 @@ import io.walnut.node.simulation.Scheduler;
 import io.walnut.node.simulation.Violation;
 import io.walnut.node.simulation.World;
 import io.walnut.wal.WalException;
+import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.machine.IndexMaintenance;
+import io.walnut.wal.record.BatchWriter;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -27,6 +30,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.apache.ratis.server.protocol.TermIndex;
 
 /**
@@ -41,6 +45,7 @@ public final class RepairWorld implements World {
     private static final Path MEMORY = Path.of("/dev/shm");
     private static final int MAX_JOB_STEPS = 5_000;
     private static final int SECONDS_TO_HEAL = 120;
+    private static final Duration ERASE_WITHIN = Duration.ofMinutes(4);
 
     private enum Event {
         APPEND(8),
@@ -72,6 +77,7 @@ public final class RepairWorld implements World {
     private final Path directory;
     final ScriptedRaft raft;
     private final DiskCopies copies;
+    private int records;
 
     /** Each seed has its own mixture. */
     private final List<Event> events = new ArrayList<>();
@@ -87,6 +93,7 @@ public final class RepairWorld implements World {
             events.addAll(Collections.nCopies(event.weight << random.nextInt(3), event));
         }
         for (SimulatedMember member : raft.members) {
+            member.eraseWithin = random.nextInt(3) == 0 ? ERASE_WITHIN : Duration.ZERO;
             member.start();
         }
         SimulatedMember first = raft.members.getFirst();
@@ -138,6 +145,7 @@ public final class RepairWorld implements World {
         scheduler.runReady();
         checkVotes();
         checkCopies();
+        raft.members.forEach(this::checkReducedEntries);
     }
 
     // ---- events
@@ -151,9 +159,13 @@ public final class RepairWorld implements World {
         scheduler.say(leader + " appends records as entries " + leader.log.getNextIndex() + " to "
                 + (leader.log.getNextIndex() + count - 1) + ".");
         for (int i = 0; i < count; i++) {
-            var batch = ByteBuffer.allocate(random.nextInt(10, 2_000));
-            long logId = random.nextInt(4) == 0 ? 1 : 2;
-            raft.propose(leader, new Command.Append(0, List.of(new Command.AppendItem(logId, 0, 0, 0, 1, 0, batch))));
+            raft.propose(
+                    leader,
+                    new Command.Append(
+                            0,
+                            Stream.generate(() -> batch(random))
+                                    .limit(random.nextInt(1, 4))
+                                    .toList()));
         }
         if (random.nextInt(4) > 0) {
             raft.replicate(Integer.MAX_VALUE);
@@ -161,6 +173,17 @@ public final class RepairWorld implements World {
         if (random.nextBoolean()) {
             raft.markCommit(leader);
         }
+    }
+
+    private Command.AppendItem batch(RandomGenerator random) {
+        boolean quiet = random.nextInt(4) == 0;
+        var batch = new BatchWriter();
+        for (int left = random.nextInt(1, 4); left > 0; left--) {
+            batch.put(("<record " + ++records + " " + "x".repeat(random.nextInt(quiet ? 100 : 800)) + ">")
+                    .getBytes(ISO_8859_1));
+        }
+        return new Command.AppendItem(
+                quiet ? 1 : 2, 0, 0, 0, batch.count(), PackWriter.crc32c(batch.bytes()), batch.bytes());
     }
 
     private void trim(RandomGenerator random) throws IOException {
@@ -298,6 +321,65 @@ public final class RepairWorld implements World {
         }
     }
 
+    /** A member that lags needs records which the others have removed. */
+    private void checkReducedEntries(SimulatedMember member) {
+        if (!member.isUp()) {
+            return;
+        }
+        member.state.index().eachBatch(0, member.applied() + 1, (log, batch) -> {
+            try {
+                StoredFrame.StoredEntry entry = stored(member, batch.lsn());
+                String first = raft.history.value(log.id(), Math.max(log.startOffset(), batch.baseOffset()));
+                Violation.check(
+                        entry.payload().contains(first),
+                        "reduced too far",
+                        () -> member + "'s entry " + batch.lsn() + " lacks a record that its log '" + log.name()
+                                + "' still has");
+            } catch (WalException e) {
+                // The member can notice this damage.
+            }
+        });
+    }
+
+    private static StoredFrame.StoredEntry stored(SimulatedMember member, long index) throws WalException {
+        WalRecord entry = member.log.wal().read(index);
+        return new StoredFrame.StoredEntry(
+                index, entry.tag(), ISO_8859_1.decode(entry.payload()).toString());
+    }
+
+    private void checkErasure() throws IOException {
+        List<SimulatedMember> erasing = raft.members.stream()
+                .filter(member -> member.eraseWithin.isPositive())
+                .toList();
+        scheduler.say("An operator deletes the logs that were set aside, and half of the deadline for erasure passes.");
+        for (SimulatedMember member : erasing) {
+            for (Path file : Rot.files(member.directory, "")) {
+                if (file.getFileName().toString().startsWith("damaged-")) {
+                    DurableFiles.deleteTree(file);
+                }
+            }
+        }
+        for (int i = 0; i < 8 && !erasing.isEmpty(); i++) {
+            runAfter(ERASE_WITHIN.dividedBy(16));
+        }
+        for (SimulatedMember member : erasing) {
+            try (Stream<Path> files = Files.walk(member.directory)) {
+                for (Path file : files.filter(Files::isRegularFile).toList()) {
+                    Violation.check(
+                            EntryHistory.VALUE
+                                    .matcher(Files.readString(file, ISO_8859_1))
+                                    .results()
+                                    .noneMatch(value -> raft.history.isRemoved(value.group())),
+                            "erasure",
+                            () -> directory.relativize(file) + " has a removed record");
+                }
+            }
+            Violation.check(
+                    !member.maintenance.isErasureOverdue(), "erasure", () -> member + " reports that it is late");
+            checkRecords(member);
+        }
+    }
+
     @Override
     public void finish() throws IOException {
         scheduler.say("All faults end.");
@@ -311,6 +393,7 @@ public final class RepairWorld implements World {
         }
         if (heal()) {
             raft.members.forEach(this::checkRecords);
+            checkErasure();
         }
     }
 
@@ -393,11 +476,8 @@ public final class RepairWorld implements World {
     private void checkRecords(SimulatedMember member) {
         for (Proposal entry : raft.history.live()) {
             try {
-                String bytes = ISO_8859_1
-                        .decode(member.log.wal().read(entry.index()).payload())
-                        .toString();
                 Violation.check(
-                        bytes.equals(entry.bytes()),
+                        stored(member, entry.index()).isCopy(entry, raft.history.liveValues(entry)),
                         "one history",
                         () -> member + " has another entry " + entry.index());
             } catch (WalException e) {

@@ -33,6 +33,7 @@ import java.net.ConnectException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -81,6 +82,7 @@ final class SimulatedMember implements Consensus {
     private final long heapBatches;
 
     boolean cutOff;
+    Duration eraseWithin = Duration.ZERO;
     /** If positive, the power fails at this change of the WAL's files, counted from now. */
     int changesUntilPowerCut;
     /** The first entry of the last write that was completed. */
@@ -164,7 +166,8 @@ final class SimulatedMember implements Consensus {
                 directory,
                 SEGMENT_BYTES,
                 () -> "",
-                new SpacePressure(state, () -> Long.MAX_VALUE, SEGMENT_BYTES));
+                new SpacePressure(state, () -> Long.MAX_VALUE, SEGMENT_BYTES),
+                eraseWithin);
         jobs = maintenance.attach(store, environment);
     }
 

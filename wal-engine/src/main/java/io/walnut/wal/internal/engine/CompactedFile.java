@@ -52,6 +52,11 @@ final class CompactedFile implements AutoCloseable {
     private long gone;
     private boolean sealed;
 
+    // The records before gapLsn that wait for their frame.
+    private final ByteBuffer shared =
+            ByteBuffer.allocate(Blocks.BYTES - FrameFormat.HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    private int sharedRecords;
+
     CompactedFile(Storage storage, Compression compression, UUID log, long id, long baseLsn, int salt)
             throws IOException {
         this.storage = storage;
@@ -85,16 +90,37 @@ final class CompactedFile implements AutoCloseable {
         endLsn = frame.endLsn();
     }
 
-    /** Adds a record as a frame of its own. LSNs that it skips become a gap. */
-    void add(WalRecord record) throws IOException {
+    /**
+     * Adds a record. LSNs that it skips become a gap.
+     *
+     * @param packed whether it may share its frame with adjacent records
+     */
+    void add(WalRecord record, boolean packed) throws IOException {
+        int length = record.payload().remaining();
+        int bytes = FrameFormat.RECORD_HEADER_BYTES + length;
+        if (!packed || record.lsn() > endLsn || bytes > shared.remaining()) {
+            putShared();
+        }
         skipTo(record.lsn());
         putGap();
-        int length = record.payload().remaining();
-        ByteBuffer stored =
-                ByteBuffer.allocate(FrameFormat.RECORD_HEADER_BYTES + length).order(ByteOrder.LITTLE_ENDIAN);
+        boolean shares = packed && bytes <= shared.remaining();
+        ByteBuffer stored = shares ? shared : ByteBuffer.allocate(bytes).order(ByteOrder.LITTLE_ENDIAN);
         FrameFormat.putRecordHeader(stored, length, record.tag());
-        put(endLsn++, 1, false, 0, stored.put(record.payload().duplicate()).flip());
-        gapLsn = endLsn;
+        stored.put(record.payload().duplicate());
+        if (shares) {
+            sharedRecords++;
+        } else {
+            put(endLsn, 1, false, 0, stored.flip());
+        }
+        gapLsn = ++endLsn;
+    }
+
+    private void putShared() throws IOException {
+        if (sharedRecords > 0) {
+            put(gapLsn - sharedRecords, sharedRecords, false, 0, shared.flip());
+            shared.clear();
+            sharedRecords = 0;
+        }
     }
 
     void skipTo(long lsn) {
@@ -190,6 +216,7 @@ final class CompactedFile implements AutoCloseable {
 
     /** Seals the file. Durable on return, except for its final name. */
     SegmentReplacement.Finished seal() throws IOException {
+        putShared();
         putGap();
         long end = written + buffer.position();
         int padding = (int) (Blocks.roundUp(end) - end);

@@ -4,8 +4,11 @@ import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalRecord;
+import io.walnut.wal.internal.format.InvalidBytesException;
+import io.walnut.wal.internal.format.NewerVersionException;
 import io.walnut.wal.internal.recovery.FrameCheck;
 import io.walnut.wal.internal.segment.Segment;
+import io.walnut.wal.internal.segment.SegmentSample;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -101,6 +104,36 @@ final class SegmentRewriter implements SealedFiles {
     }
 
     @Override
+    public long paddingBytes(SealedFiles.Part part) {
+        return inspect(part, SegmentSample::paddingBytes, 0L);
+    }
+
+    @Override
+    public boolean isOriginal(SealedFiles.Part part) {
+        return inspect(part, SegmentSample::isOriginal, false);
+    }
+
+    private interface Inspection<T> {
+        T of(Segment segment) throws IOException, InvalidBytesException, NewerVersionException;
+    }
+
+    private <T> T inspect(SealedFiles.Part part, Inspection<T> inspection, T unknown) {
+        for (Segment segment :
+                state.segments.within(part.lsns().from(), part.lsns().to())) {
+            if (segment.sealed() && part(segment).equals(part) && segment.retain()) {
+                try {
+                    return inspection.of(segment);
+                } catch (IOException | InvalidBytesException | NewerVersionException e) {
+                    return unknown; // a read or a scrub reports the damage
+                } finally {
+                    segment.release();
+                }
+            }
+        }
+        return unknown;
+    }
+
+    @Override
     public List<LsnRange> verify(SealedFiles.Part part, IntConsumer pace) {
         List<LsnRange> damaged = new ArrayList<>();
         for (Segment segment :
@@ -122,6 +155,16 @@ final class SegmentRewriter implements SealedFiles {
 
     @Override
     public OptionalLong replace(LsnRange lsns, SealedFiles.Source records, @Nullable String damage) throws IOException {
+        return rewrite(lsns, records, damage, false);
+    }
+
+    @Override
+    public OptionalLong pack(LsnRange lsns, SealedFiles.Source records) throws IOException {
+        return rewrite(lsns, records, null, true);
+    }
+
+    private OptionalLong rewrite(LsnRange lsns, SealedFiles.Source records, @Nullable String damage, boolean packed)
+            throws IOException {
         compactor.lock.lock();
         try {
             int truncations = state.tail.truncations();
@@ -133,7 +176,7 @@ final class SegmentRewriter implements SealedFiles {
                 return OptionalLong.empty();
             }
             try (CompactedFile file = compactor.begin(lsns.from())) {
-                long end = write(file, lsns, records, old.isEmpty());
+                long end = write(file, lsns, records, old.isEmpty(), packed);
                 return changes.replaceRewritten(old, truncations, file.seal(), damage)
                         ? OptionalLong.of(end)
                         : OptionalLong.empty();
@@ -143,7 +186,8 @@ final class SegmentRewriter implements SealedFiles {
         }
     }
 
-    private long write(CompactedFile file, LsnRange lsns, SealedFiles.Source records, boolean hole) throws IOException {
+    private long write(CompactedFile file, LsnRange lsns, SealedFiles.Source records, boolean hole, boolean packed)
+            throws IOException {
         long end = Math.min(lsns.to(), lsns.from() + Integer.MAX_VALUE);
         if (end < lsns.to() && !hole) {
             throw new IllegalArgumentException("a segment cannot hold as many LSNs as " + lsns);
@@ -160,7 +204,7 @@ final class SegmentRewriter implements SealedFiles {
                 throw new IllegalArgumentException(
                         "found LSN " + record.lsn() + ", expected " + next + " or a later one");
             }
-            file.add(record);
+            file.add(record, packed);
             if (file.bytes() > MAX_BYTES) {
                 throw new IllegalArgumentException("the records of " + lsns + " do not fit into one segment");
             }

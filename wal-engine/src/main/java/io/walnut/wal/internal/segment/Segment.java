@@ -374,14 +374,14 @@ public final class Segment {
         }
     }
 
-    private OffsetTable.Shape shape() {
+    OffsetTable.Shape shape() {
         long table = Blocks.roundUp(endPosition);
         long frames = (length - SegmentTrailer.FOOTER_BYTES - table) / SegmentTrailer.ROW_BYTES;
         return new OffsetTable.Shape(table, (int) frames, baseLsn, endLsn);
     }
 
     /** Returns the offset table of a sealed segment, and maps the file if that is due. The caller must have retained it. */
-    private OffsetTable table() throws IOException, InvalidBytesException {
+    OffsetTable table() throws IOException, InvalidBytesException {
         Mapping current = mapping;
         if (current != null) {
             return current.table;

@@ -51,7 +51,7 @@ public final class BatchReader {
             items = items(command, location.lsn());
             commandLsn = location.lsn();
         }
-        if (location.slot() >= items.size()) {
+        if (location.slot() >= items.size() || items.get(location.slot()).logId() == ReducedEntry.REMOVED.logId()) {
             throw new IOException("LSN " + commandLsn + " holds no batch " + location.slot());
         }
         AppendItem item = items.get(location.slot());
@@ -78,16 +78,28 @@ public final class BatchReader {
                 item.keys().withoutFingerprints());
     }
 
-    /** Returns the batches of the command at an LSN, as views of its bytes. */
+    /** Returns the batches of the command or {@link ReducedEntry} at an LSN, as views of its bytes. */
     public static List<AppendItem> items(ByteBuffer command, long lsn) throws IOException {
+        if (ReducedEntry.isIn(command)) {
+            return ReducedEntry.decode(command).items();
+        }
         try {
             return switch (Command.decode(command)) {
                 case Command.Append append -> append.items();
                 case Command.Transaction transaction -> transaction.items();
-                default -> throw new IOException("LSN " + lsn + " holds no batches");
+                default -> List.of();
             };
         } catch (MalformedException e) {
             throw new IOException("cannot decode the command at LSN " + lsn, e);
+        }
+    }
+
+    /** Like {@link #items}, but returns none if the command is malformed. */
+    public static List<AppendItem> itemsIfAny(ByteBuffer command) {
+        try {
+            return items(command, 0);
+        } catch (IOException e) {
+            return List.of();
         }
     }
 }

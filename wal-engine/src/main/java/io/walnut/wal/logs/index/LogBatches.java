@@ -37,7 +37,8 @@ public record LogBatches(
     /** A step on a removal reads at most this many batches. */
     private static final int STEP_BATCHES = 1 << 16;
 
-    private LiveOffsets live() {
+    /** Returns the offsets of the live records that are not archived. */
+    public LiveOffsets live() {
         return new LiveOffsets(index.localOffset(), compaction.removed());
     }
 

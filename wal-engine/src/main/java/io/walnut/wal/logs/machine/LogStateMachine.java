@@ -50,6 +50,7 @@ import io.walnut.wal.logs.image.LogIds;
 import io.walnut.wal.logs.index.Chunk;
 import io.walnut.wal.logs.index.FiledBatches;
 import io.walnut.wal.logs.index.IndexFiles;
+import io.walnut.wal.logs.index.LiveOffsets;
 import io.walnut.wal.logs.index.LogBatches;
 import io.walnut.wal.logs.index.RecordTimeSearch;
 import io.walnut.wal.logs.index.SearchKey;
@@ -737,15 +738,26 @@ public final class LogStateMachine implements LogSeries.Logs {
      * were appended before the call and are still live when it returns. The visitor may block.
      */
     public void eachBatch(long fromLsn, long toLsn, BiConsumer<LogInfo, BatchLocation> visitor) {
+        eachLiveBatch(fromLsn, toLsn, (log, _, batch) -> visitor.accept(log, batch));
+    }
+
+    /** Receives a batch, and the offsets that its log had when the batch was found. */
+    public interface BatchVisitor {
+        void visit(LogInfo log, LiveOffsets live, BatchLocation batch);
+    }
+
+    /** Like {@link #eachBatch}, for a visitor that looks at single records. */
+    public void eachLiveBatch(long fromLsn, long toLsn, BatchVisitor visitor) {
         for (Iterator<LogState> logs = byId.storedInOrder(0); logs.hasNext(); ) {
             LogState next = logs.next();
             if (next.overlaps(fromLsn, toLsn)) {
                 Optional<LogInfo> _ = readStored(next.id, log -> {
                     Rewinds times = rewinds;
                     LogInfo info = times.visible(log.info());
+                    LiveOffsets live = log.live();
                     log.visit(SearchKey.LSN, fromLsn, batch -> {
                         if (batch.lsn < toLsn) {
-                            visitor.accept(info, times.visible(batch.batch()));
+                            visitor.visit(info, live, times.visible(batch.batch()));
                         }
                         return batch.lsn < toLsn;
                     });
@@ -812,6 +824,17 @@ public final class LogStateMachine implements LogSeries.Logs {
     public String attributes(long logId) {
         LogState log = byId.get(logId);
         return log == null ? "" : log.attributes();
+    }
+
+    /** Returns the logs whose {@link #attributes} contain a text. Looks at every log. */
+    public List<LogInfo> withAttribute(String text) {
+        List<LogInfo> found = new ArrayList<>();
+        byId.inOrder().forEachRemaining(log -> {
+            if (log.attributes().contains(text)) {
+                found.add(rewinds.visible(log.info()));
+            }
+        });
+        return found;
     }
 
     /** Returns what a log expects next from a producer. Empty if the log does not exist or does not know the producer. */

@@ -564,7 +564,7 @@ public final class LogState extends BatchIndex {
     }
 
     /** Includes the batches of pending removals. */
-    private long mostLocalBytes() {
+    public synchronized long mostLocalBytes() {
         return bytesInHeap() + (filed == null ? 0 : filed.bytes());
     }
 

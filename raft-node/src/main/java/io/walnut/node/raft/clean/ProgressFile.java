@@ -1,4 +1,4 @@
-package io.walnut.node.raft.repair;
+package io.walnut.node.raft.clean;
 
 import io.walnut.node.raft.vote.DurableFiles;
 import java.io.IOException;
@@ -19,14 +19,14 @@ import org.slf4j.LoggerFactory;
  *   CRC32C of the rest (4) | "PRG1" | numbers (8 each)          little-endian
  * </pre>
  */
-record ProgressFile(Path path) {
+public record ProgressFile(Path path) {
     private static final Logger LOG = LoggerFactory.getLogger(ProgressFile.class);
     private static final int MAGIC = 0x31475250;
     private static final int HEADER_BYTES = 2 * Integer.BYTES;
     private static final long MAX_BYTES = 64 << 20;
 
     /** Returns the numbers, or none if the file is missing or damaged. */
-    long[] read() {
+    public long[] read() {
         try {
             long size = Files.size(path);
             if (size >= HEADER_BYTES && size <= MAX_BYTES) {
@@ -46,7 +46,7 @@ record ProgressFile(Path path) {
         return new long[0];
     }
 
-    void write(long... numbers) {
+    public void write(long... numbers) {
         ByteBuffer bytes =
                 ByteBuffer.allocate(HEADER_BYTES + numbers.length * Long.BYTES).order(ByteOrder.LITTLE_ENDIAN);
         bytes.putInt(0).putInt(MAGIC).asLongBuffer().put(numbers);

@@ -1,0 +1,167 @@
+package io.walnut.node.raft.clean;
+
+import io.walnut.node.batch.SparseBatch;
+import io.walnut.node.raft.storage.EntryBytes;
+import io.walnut.node.raft.storage.EntryTag;
+import io.walnut.wal.LsnRange;
+import io.walnut.wal.WalRecord;
+import io.walnut.wal.logs.command.BatchReader;
+import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.ReducedEntry;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.index.LiveOffsets;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The live records of some entries at one moment, from which it makes {@link ReducedEntry reduced entries}. Unlike {@link LiveEntries}, it
+ * does not follow later commands. It takes a few bytes for each batch. For one thread.
+ */
+public final class LiveBatches {
+    /** About this many batches are sorted at a time. */
+    static final int WINDOW = 500_000;
+
+    private final long baseLsn;
+    private final List<LiveCount> counts = new ArrayList<>();
+    private final Map<Long, PartlyLive> partlyLive = new HashMap<>();
+
+    /** The {@link #place} of each batch. */
+    private final OffsetRanges places;
+
+    /** The batches of one log that also have dead records, in order. */
+    private static final class PartlyLive {
+        /** As last seen. A count may then be too high, which only causes another rewrite. */
+        LiveOffsets offsets;
+
+        long[] places = new long[1];
+        long[] baseOffsets = new long[1];
+        int size;
+
+        PartlyLive(LiveOffsets offsets) {
+            this.offsets = offsets;
+        }
+
+        void add(long place, long baseOffset) {
+            if (size == places.length) {
+                places = Arrays.copyOf(places, 2 * size);
+                baseOffsets = Arrays.copyOf(baseOffsets, 2 * size);
+            }
+            places[size] = place;
+            baseOffsets[size++] = baseOffset;
+        }
+    }
+
+    /**
+     * Reads the index.
+     *
+     * @param ranges applied entries, in order
+     * @param batches about how many they have
+     */
+    public LiveBatches(LogStateMachine index, List<LsnRange> ranges, long batches) {
+        this.baseLsn = ranges.getFirst().from();
+        var found = new OffsetRanges.Builder();
+        if (batches <= WINDOW) {
+            counts.addAll(read(index, ranges, found));
+        } else {
+            for (LsnRange range : ranges) {
+                counts.add(new LiveCount());
+                long step = Math.max(1, (range.to() - range.from()) / Math.ceilDiv(batches, WINDOW));
+                for (long from = range.from(); from < range.to(); from += step) {
+                    read(index, List.of(new LsnRange(from, Math.min(from + step, range.to()))), found)
+                            .forEach(counts.getLast()::add);
+                }
+            }
+        }
+        this.places = found.build();
+    }
+
+    private List<LiveCount> read(LogStateMachine index, List<LsnRange> window, OffsetRanges.Builder found) {
+        LongStream.Builder unsorted = LongStream.builder();
+
+        List<LiveCount> counted = LiveCount.of(index, window, (log, live, batch) -> {
+            long place = place(batch.lsn(), batch.slot());
+            unsorted.add(place);
+            if (live.count(batch) < batch.count()) {
+                PartlyLive known = partlyLive.computeIfAbsent(log.id(), _ -> new PartlyLive(live));
+                known.offsets = live;
+                known.add(place, batch.baseOffset());
+            }
+        });
+        unsorted.build().sorted().forEach(place -> found.add(place, place + 1));
+        return counted;
+    }
+
+    private long place(long lsn, int slot) {
+        return Math.multiplyExact(lsn - baseLsn, 1L << ReducedEntry.SLOT_BITS) + slot;
+    }
+
+    /** Returns a count for each of the ranges. */
+    List<LiveCount> counts() {
+        return counts;
+    }
+
+    /** Returns the first entry with a live batch from {@code lsn} on, or a value beyond all ranges. */
+    public long nextEntry(long lsn) {
+        return baseLsn + (places.next(place(lsn, 0)) >> ReducedEntry.SLOT_BITS);
+    }
+
+    /**
+     * Returns an entry without its dead records: the entry itself if it has none, and null if it has no others.
+     *
+     * @param snapshot the index of a snapshot that was taken after this object was created
+     */
+    @Nullable
+    WalRecord reduce(WalRecord entry, long snapshot) throws IOException {
+        ByteBuffer command = EntryBytes.command(entry.payload()).orElse(null);
+        if (command == null) {
+            return entry;
+        }
+        if (nextEntry(entry.lsn()) != entry.lsn()) {
+            return BatchReader.itemsIfAny(command).isEmpty() ? entry : null;
+        }
+        return reduce(entry.lsn(), command, snapshot)
+                .map(bytes -> new WalRecord(entry.lsn(), EntryTag.reduced(entry.tag()), bytes))
+                .orElse(entry);
+    }
+
+    /** The same for a command or a reduced entry that has live records. Empty if it has no others. */
+    public Optional<ByteBuffer> reduce(long lsn, ByteBuffer command, long snapshot) throws IOException {
+        List<AppendItem> items = new ArrayList<>(BatchReader.items(command, lsn));
+        boolean changed = false;
+        for (int slot = 0; slot < items.size(); slot++) {
+            AppendItem smaller = reduce(items.get(slot), place(lsn, slot));
+            if (smaller != null) {
+                items.set(slot, smaller);
+                changed = true;
+            }
+        }
+        // A snapshot may have been installed meanwhile, whose entries a later state has reduced.
+        long earlier = ReducedEntry.isIn(command) ? ReducedEntry.decode(command).snapshotLsn() : 0;
+        return changed
+                ? Optional.of(new ReducedEntry(lsn, Math.max(earlier, snapshot), items).encode())
+                : Optional.empty();
+    }
+
+    /** Returns null if all records of the batch are live. */
+    private @Nullable AppendItem reduce(AppendItem item, long place) throws IOException {
+        if (places.next(place) != place) {
+            return ReducedEntry.REMOVED;
+        }
+        PartlyLive log = partlyLive.get(item.logId());
+        int at = log == null ? -1 : Arrays.binarySearch(log.places, 0, log.size, place);
+        if (log == null || at < 0) {
+            return null;
+        }
+        SparseBatch sparse = SparseBatch.of(item.bytes(), item.crc32c(), log.baseOffsets[at], log.offsets);
+        return ReducedEntry.batch(item.logId(), item.count(), sparse.crc32c(), sparse.stored());
+    }
+}

@@ -1,0 +1,23 @@
+package io.walnut.node.raft.clean;
+
+import io.walnut.wal.logs.machine.LargestLogs;
+import java.util.List;
+
+/**
+ * What takes the space of a member's sealed segments. All figures are estimates.
+ *
+ * @param dueBytes the dead bytes and the padding that the next round of the cleaner frees
+ * @param largestLogs largest first
+ */
+public record SpaceUse(Segments segments, long dueBytes, List<LargestLogs.LocalSize> largestLogs) {
+    public static final SpaceUse UNKNOWN = new SpaceUse(new Segments(0, 0, 0, 0, 0), 0, List.of());
+
+    /**
+     * The totals of the measured segments.
+     *
+     * @param cleanableBytes the dead bytes of the segments that are worth cleaning
+     * @param packableBytes the padding of the segments that are worth packing
+     */
+    public record Segments(
+            long liveBytes, long deadBytes, long paddingBytes, long cleanableBytes, long packableBytes) {}
+}

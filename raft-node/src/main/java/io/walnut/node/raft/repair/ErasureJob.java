@@ -1,0 +1,187 @@
+package io.walnut.node.raft.repair;
+
+import static io.walnut.node.raft.repair.JobClock.SECOND;
+
+import io.walnut.node.net.RateLimitedWarnings;
+import io.walnut.node.raft.clean.Cleaner;
+import io.walnut.node.raft.clean.MemberStore;
+import io.walnut.wal.SealedFiles.Part;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps the deadline of {@code storage.erase-within}. Four times within that time, a <em>pass</em> removes from this member's files every
+ * record that was dead when the pass began. A pass should end before the next one is due, so a record goes within half of the time. The other
+ * half is for {@code tier.delete-delay}, during which a deleted log with archived records still counts as live.
+ */
+final class ErasureJob implements Job {
+    private static final Logger LOG = LoggerFactory.getLogger(ErasureJob.class);
+    private static final int PASSES = 4;
+    private static final long RETRY_EVERY = 30 * SECOND;
+
+    private enum State {
+        WAITING,
+        /** Gives the other members a while to get the entries of the pass, which saves them a snapshot. */
+        AWAITING_MEMBERS,
+        REWRITING,
+        /** Waits until no other file keeps a segment that was replaced. */
+        RELEASING
+    }
+
+    private final MemberStore store;
+    private final JobClock clock;
+    private final Cleaner cleaner;
+    private final long period;
+    private final RateLimitedWarnings warnings = new RateLimitedWarnings(ErasureJob.class);
+
+    private State state = State.WAITING;
+    private long stepAt;
+    private long beganAt;
+    private long shrinks;
+
+    // The entries that the pass has yet to look at.
+    private long fromLsn;
+    private long toLsn;
+
+    private long bytesPerSecond;
+    private boolean skippedDamage;
+    private String obstacle = "";
+
+    /** When the last complete pass began. */
+    private volatile long erasedUpTo;
+
+    ErasureJob(MemberStore store, JobClock clock, Cleaner cleaner) {
+        this.store = store;
+        this.clock = clock;
+        this.cleaner = cleaner;
+        this.period = store.eraseWithin().toNanos() / PASSES;
+        this.stepAt = Math.min(RETRY_EVERY, period / 2);
+    }
+
+    @Override
+    public void step(long now) throws IOException {
+        if (period == 0 || now < stepAt) {
+            return;
+        }
+        if (isOverdue() && !obstacle.isEmpty()) {
+            warnings.warn("node=" + store.raft().id() + " may miss the deadline of storage.erase-within, because "
+                    + obstacle);
+        }
+        stepAt = now + Math.min(RETRY_EVERY, period / 16);
+        if (store.applied() < Math.max(0, store.snapshotIndex())
+                || store.damage().uncheckedLogs() > 0) {
+            obstacle = "it has not caught up with its cluster";
+            return;
+        }
+        State before = state;
+        state = switch (state) {
+            case WAITING -> begin(now);
+            case AWAITING_MEMBERS -> awaitMembers(now);
+            case REWRITING -> rewrite(now);
+            case RELEASING -> release(now);
+        };
+        if (state != before) {
+            stepAt = state == State.WAITING ? beganAt + period : now;
+        }
+    }
+
+    private State begin(long now) throws IOException {
+        if (!cleaner.mayReduce()) {
+            obstacle = "the state has an old version; run 'walnut upgrade finalize'";
+            return State.WAITING;
+        }
+        obstacle = "it cannot seal its active segment";
+        long applied = store.applied();
+        store.wal().roll();
+        beganAt = now;
+        shrinks = store.log().shrinks();
+        skippedDamage = false;
+        fromLsn = 0;
+        toLsn = applied + 1;
+        toLsn = remaining().stream().mapToLong(part -> part.lsns().to()).max().orElse(0);
+        bytesPerSecond = (long) (2.0 * store.wal().bytesBelow(toLsn) * SECOND / period);
+        return State.AWAITING_MEMBERS;
+    }
+
+    private State awaitMembers(long now) {
+        return store.raft().committedEverywhere() + 1 >= toLsn || now - beganAt >= period / 4
+                ? State.REWRITING
+                : State.AWAITING_MEMBERS;
+    }
+
+    private State rewrite(long now) throws IOException {
+        if (shrinks != store.log().shrinks()) { // an installed snapshot has other files
+            return begin(now);
+        }
+        List<Part> parts = remaining();
+        if (parts.isEmpty()) {
+            return State.RELEASING;
+        }
+        long end = Math.min(
+                store.applied() + 1,
+                store.damage().firstFrom(parts.getFirst().lsns().from()));
+        List<Part> ready = parts.stream()
+                .takeWhile(part -> part.lsns().to() <= end && !part.isHole())
+                .toList();
+        long before = fromLsn;
+        obstacle = "it is still rewriting its segments from entry "
+                + parts.getFirst().lsns().from() + " on";
+        if (!ready.isEmpty()) {
+            fromLsn = cleaner.erase(ready);
+        } else if (parts.getFirst().lsns().to() <= store.applied() + 1) {
+            skippedDamage = true;
+            fromLsn = parts.getFirst().lsns().to();
+        }
+        stepAt = fromLsn > before ? now : stepAt;
+        return State.REWRITING;
+    }
+
+    private List<Part> remaining() {
+        return store.wal().sealedFiles().parts().stream()
+                .filter(part -> part.lsns().to() > fromLsn && part.lsns().from() < toLsn)
+                .toList();
+    }
+
+    private State release(long now) throws IOException {
+        if (shrinks != store.log().shrinks()) {
+            return begin(now);
+        }
+        if (skippedDamage || store.damage().places() > 0) {
+            obstacle = "its log is damaged; see 'walnut cluster damage'";
+            return State.WAITING;
+        }
+        var files = new ReplacedSegments(store.directory());
+        files.deleteQuarantined();
+        Optional<Path> left = files.findAny();
+        if (left.isPresent()) {
+            obstacle = left.get()
+                    + " still exists; wait for backups and snapshot transfers to end, and delete damaged-* directories";
+            return now - beganAt < period ? State.RELEASING : State.WAITING;
+        }
+        LOG.info(
+                "node={} has erased the records that were removed before entry {}",
+                store.raft().id(),
+                toLsn);
+        obstacle = "";
+        erasedUpTo = beganAt;
+        return State.WAITING;
+    }
+
+    /** Returns the rate at which a pass would end in time even if it had to write every segment, or 0 between passes. */
+    long bytesPerSecond() {
+        return state == State.REWRITING ? bytesPerSecond : 0;
+    }
+
+    boolean isProgressing(long now) {
+        return state != State.WAITING && now >= stepAt;
+    }
+
+    /** Whether the passes are late. For any thread. */
+    boolean isOverdue() {
+        return period > 0 && clock.now() - erasedUpTo > 2 * period;
+    }
+}
