@@ -141,7 +141,8 @@ class HeapFullTest {
         String items = "walnut_state_items{kind=\"" + kind + "\"}";
         double count = value(items);
         System.out.printf("%s: refused at %.0f%n", kind, count);
-        assertThat(value("walnut_state_heap_bytes{kind=\"" + kind + "\"}")).isGreaterThan(34 << 20);
+        assertThat(value("walnut_state_heap_bytes{kind=\"" + kind + "\"}"))
+                .isGreaterThan(0.88 * value("walnut_state_heap_limit_bytes"));
         Alarms alarms = new Alarms(walnut.admin());
         await(
                 "the alarm",

@@ -30,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  * <p>The leader applies the smallest limit of all members that it has heard from since it started, even if that member is now down.
  */
 public final class HeapGuard {
+    /** An empty node takes 20 MB. The rest is for requests and snapshots. */
+    private static final long NODE_BYTES = 32 << 20;
+
     private final Environment environment;
     private final Supplier<LogStateMachine> index;
     private final MemberLimit own;
@@ -55,8 +58,14 @@ public final class HeapGuard {
         this.index = index;
 
         this.own = new MemberLimit(
-                config.nodeId(), new HeapLimit(heapBytes / 100 * config.heap().percent()));
+                config.nodeId(),
+                new HeapLimit(limitBytes(heapBytes, config.heap().percent())));
         this.smallest = own;
+    }
+
+    /** The state may exceed its limit by a fifth. In a small heap, its usual share would then leave too little for the node itself. */
+    static long limitBytes(long heapBytes, int percent) {
+        return Math.min(heapBytes / 100 * percent, Math.max(heapBytes / 8, (heapBytes - NODE_BYTES) / 6 * 5));
     }
 
     /**
