@@ -92,6 +92,9 @@ final class ChaosTrial {
         if (brokenOff.contains(" ended: ")) {
             return BugTrial.NODE_ENDED;
         }
+        if (brokenOff.contains("the one of its writer")) { // a final read has failed the client's checksum
+            return Anomaly.ALTERED.name();
+        }
         return brokenOff.contains(" from its disk: ") ? BugTrial.CANNOT_READ : BugTrial.NOT_READY;
     }
 }

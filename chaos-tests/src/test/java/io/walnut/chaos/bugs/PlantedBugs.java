@@ -201,18 +201,13 @@ final class PlantedBugs {
                         "altered-message-taken",
                         WIRE_CORRUPTION,
                         LEADER_ALONE.with(15, 45, "corrupt-leader", "corrupt-some"),
+                        ALTERED,
                         DIVERGENT,
                         DUPLICATE,
                         TORN_BATCH,
                         BugTrial.CANNOT_READ),
                 bug("acknowledge-before-sync", POWER_CUT_ALL, POWER_CUT, LOST, DIVERGENT, BugTrial.ENTRIES_LOST),
-                bug(
-                        "unsafe-flush",
-                        POWER_CUT_ALL,
-                        // Disks that are quick leave it a millisecond.
-                        POWER_CUT.with(20, 60, "slow-disk-all", "power-cut-all"),
-                        LOST,
-                        DIVERGENT),
+                bug("unsafe-flush", POWER_CUT_ALL, POWER_CUT, LOST, DIVERGENT),
                 bug(
                         "snapshot-published-before-sync",
                         POWER_CUT_ALL,

@@ -2,15 +2,17 @@ package io.walnut.chaos.run;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.Lists;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.NamespaceCluster;
 import io.walnut.chaos.cluster.NamespacesNeeded;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.Faults;
-import io.walnut.chaos.fault.Nemesis;
 import io.walnut.chaos.process.QuickStart;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -24,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 class NamespaceRunTest {
     private static final long SEED = Long.getLong("walnut.seed", 1);
     private static final Duration PERIOD = Duration.ofSeconds(6);
+    private static final int MOST_ROUNDS = 5;
 
     @TempDir
     Path directory;
@@ -35,24 +38,38 @@ class NamespaceRunTest {
 
     @Test
     void aClusterOnNetworksAndDisksOfItsOwnKeepsItsGuarantees() throws Exception {
-        run(Long.getLong("walnut.seconds", 30));
+        run(0, Long.getLong("walnut.seconds", 30), Faults.all());
     }
 
-    /** The faults are dealt like cards: in this time each comes twice, and finds something to hit once at least. */
     @Test
     @Tag("slow")
-    void itKeepsItUnderEachFaultThatItCanHave() throws Exception {
-        ChaosRun.Result result = run(Long.getLong("walnut.seconds", 720));
-        List<String> possible = Faults.all().stream()
-                .map(Fault::name)
-                .filter(name -> !result.skipped().contains(name))
-                .toList();
-        assertThat(result.injected()).extracting(Nemesis.Injected::fault).containsAll(possible);
+    void itKeepsThemUnderEachFaultOfTheFirstHalf() throws Exception {
+        runEachFault(0);
     }
 
-    private ChaosRun.Result run(long seconds) throws Exception {
-        try (Cluster cluster = ClusterBackends.named(NamespaceCluster.KIND).create(directory.resolve("cluster"), 3)) {
-            return CheckedRun.on(cluster, directory, SEED, seconds, Faults.all(), PERIOD);
+    @Test
+    @Tag("slow")
+    void itKeepsThemUnderEachFaultOfTheSecondHalf() throws Exception {
+        runEachFault(1);
+    }
+
+    /** A fault may find nothing to hit, or miss its turn on a slow machine. Further runs deal only those that are left. */
+    private void runEachFault(int half) throws Exception {
+        List<Fault> left = new ArrayList<>(
+                Lists.partition(Faults.all(), Math.ceilDiv(Faults.all().size(), 2))
+                        .get(half));
+        for (int round = 0; round < MOST_ROUNDS && !left.isEmpty(); round++) {
+            ChaosRun.Result result = run(round, (left.size() + 1) * PERIOD.toSeconds() * 3 / 2, List.copyOf(left));
+            left.removeIf(fault -> result.skipped().contains(fault.name())
+                    || result.injected().stream().anyMatch(done -> done.fault().equals(fault.name())));
+        }
+        assertThat(left).extracting(Fault::name).as("faults that hit nothing").isEmpty();
+    }
+
+    private ChaosRun.Result run(int round, long seconds, List<Fault> faults) throws Exception {
+        Path own = Files.createDirectory(directory.resolve("run-" + round));
+        try (Cluster cluster = ClusterBackends.named(NamespaceCluster.KIND).create(own.resolve("cluster"), 3)) {
+            return CheckedRun.on(cluster, own, SEED + round, seconds, faults, PERIOD);
         }
     }
 }
