@@ -16,6 +16,9 @@ import java.util.Set;
 
 /** What the background jobs must have achieved once they have had the time. */
 final class FinalChecks {
+    /** An internal log is never deleted. */
+    private static final long EMPTY_LOG_BYTES = 512;
+
     private FinalChecks() {}
 
     static void afterQuietWeek(Scene scene) {
@@ -48,7 +51,10 @@ final class FinalChecks {
             LogStateMachine state =
                     node.running().orElseThrow().member().logs().pages().index();
             node.takeSnapshot();
-            check(state.heapUsage().bytes() == 0, "the heap ends empty", () -> node.id + " " + state.heapUsage());
+            check(
+                    state.heapUsage().bytes() <= (state.size() - state.namedLogs()) * EMPTY_LOG_BYTES,
+                    "the heap ends empty",
+                    () -> node.id + " " + state.heapUsage());
             check(
                     node.disk.entries().isEmpty(),
                     "the WAL ends empty",

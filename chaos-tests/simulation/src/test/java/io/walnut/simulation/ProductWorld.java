@@ -95,6 +95,7 @@ public final class ProductWorld implements World {
         limits.put("tier.pack-size", Scene.pick(random, List.of("4KiB", "64KiB")));
         limits.put("tier.block-size", Scene.pick(random, List.of("256B", "1KiB")));
         limits.put("tier.cache-size", Scene.pick(random, List.of("16KiB", "1MiB")));
+        limits.put("tier.uploads", Scene.pick(random, List.of("1", "3")));
         limits.put("tier.max-delay", Scene.pick(random, List.of("1s", "10m")));
         limits.put("tier.delete-delay", Scene.pick(random, List.of("10m", "24h")));
         return limits;

@@ -397,7 +397,7 @@ class BackupTest {
         String text = Files.readString(description);
         Files.writeString(description, text.replace("n1", "n2"));
         assertThat(run(7, "backup", "ls", backups)).contains("does not match its checksum");
-        Files.writeString(description, text.replace("walnut-backup 1", "walnut-backup 3"));
+        Files.writeString(description, text.replace("walnut-backup 1", "walnut-backup 4"));
         assertThat(refusedRestore(1, only(first))).contains("use a newer Walnut");
     }
 

@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.google.common.hash.Hashing;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
@@ -16,6 +15,7 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.objects.ObjectStores;
 import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.wal.logs.archive.PackId;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.nio.charset.StandardCharsets;
@@ -436,13 +436,10 @@ class TieredBackupTest {
     @ValueSource(booleans = {true, false})
     void aFailedRestoreContinuesFromItsIntactCopies(boolean intact) throws Exception {
         start("1h");
-        byte[] pack;
-        try (ObjectStore store = openTier()) {
-            pack = store.get(tier.relativize(twoPacks().getLast()).toString()).orElseThrow();
-        }
+        Path block = backups.resolve("archived").resolve(twoPacks().getLast().getFileName());
         backUp();
-        Path block = backups.resolve("blocks", Hashing.sha256().hashBytes(pack).toString());
-        Files.delete(block);
+        byte[] pack = Files.readAllBytes(block);
+        Files.write(block, new byte[pack.length]);
         run(7, "backup", "verify", backups);
         run(7, "backup", "restore-log", backups, "orders", "--as=again", "--endpoints", source.endpoints());
         tier = Files.createDirectory(directory.resolve("other"));
@@ -465,6 +462,31 @@ class TieredBackupTest {
             assertThat(unfinished).doesNotExist();
             assertThat(content(client, "orders")).isEqualTo(content(walnut, "orders"));
         }
+    }
+
+    @Test
+    void anInterruptedBackupContinuesWithThePacksThatItLacks() throws Exception {
+        start("1h");
+        List<Path> packs = twoPacks();
+        backUp();
+        Files.delete(filesIn(backups.resolve("backups")).getFirst());
+        Path first = backups.resolve("archived").resolve(packs.getFirst().getFileName());
+        Path second = first.resolveSibling(packs.getLast().getFileName());
+        Path before = Files.createLink(directory.resolve("before"), first);
+        Path unfinished = Files.move(second, Path.of(second + ".1.tmp"));
+        Path unneeded = Files.createFile(first.resolveSibling(new PackId(0, 1).fileName()));
+
+        backUp();
+        run(0, "backup", "prune", backups, "--keep=1");
+
+        assertThat(Files.isSameFile(first, before)).isTrue();
+        assertThat(filesIn(backups.resolve("archived")).toArray())
+                .contains(first, second)
+                .doesNotContain(unfinished, unneeded);
+        run(0, "backup", "verify", backups);
+        Files.delete(second);
+        run(7, "backup", "verify", backups);
+        run(7, "backup", "prune", backups, "--keep=1");
     }
 
     @Test

@@ -232,6 +232,11 @@ final class Settings {
             "size of the objects that the leader writes; at most a 32nd of the heap is used");
     static final Setting<Long> TIER_BLOCK_SIZE = new Setting<>(
             "tier.block-size", "1MiB", bytes(256, 8 * MIB), "size of the parts in which new objects will be read");
+    static final Setting<Integer> TIER_UPLOADS = new Setting<>(
+            "tier.uploads",
+            "3",
+            integer(1, TierConfig.MAX_UPLOADS),
+            "objects that the leader uploads at a time; each is in its heap");
     static final Setting<Duration> TIER_MAX_DELAY = new Setting<>(
             "tier.max-delay",
             "10m",
@@ -402,6 +407,7 @@ final class Settings {
             TIER_INTERVAL,
             TIER_PACK_SIZE,
             TIER_BLOCK_SIZE,
+            TIER_UPLOADS,
             TIER_MAX_DELAY,
             TIER_DELETE_DELAY,
             TIER_READ_TIMEOUT,

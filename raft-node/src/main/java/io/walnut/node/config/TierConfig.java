@@ -8,6 +8,7 @@ import java.util.Map;
  * The sizes and intervals of tiered storage. {@link Settings} describes each.
  *
  * @param scrubRate bytes per second; 0 for no scrub
+ * @param heapExtents about how many extents all logs together keep in the heap
  */
 public record TierConfig(
         Duration interval,
@@ -20,7 +21,12 @@ public record TierConfig(
         long scrubRate,
         Duration scrubInterval,
         boolean copyInherited,
-        Duration eraseWithin) {
+        Duration eraseWithin,
+        int uploads,
+        long heapExtents) {
+    /** With the largest packs, these take a quarter of the heap. */
+    public static final int MAX_UPLOADS = 8;
+
     static TierConfig of(Map<String, Found> values) throws ConfigException {
         long heapBytes = Runtime.getRuntime().maxMemory();
         return new TierConfig(
@@ -34,7 +40,9 @@ public record TierConfig(
                 NodeConfig.get(values, Settings.TIER_SCRUB_RATE),
                 NodeConfig.get(values, Settings.TIER_SCRUB_INTERVAL),
                 NodeConfig.get(values, Settings.TIER_COPY_INHERITED),
-                NodeConfig.get(values, Settings.ERASE_WITHIN));
+                NodeConfig.get(values, Settings.ERASE_WITHIN),
+                NodeConfig.get(values, Settings.TIER_UPLOADS),
+                NodeConfig.get(values, Settings.HEAP_BATCHES) / 5);
     }
 
     /** Returns the length of some intervals, or less if that would take up much of {@code eraseWithin}. */

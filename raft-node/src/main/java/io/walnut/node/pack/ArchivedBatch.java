@@ -4,7 +4,7 @@ import io.walnut.node.batch.SparseBatch;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.archive.BatchSummary;
-import io.walnut.wal.logs.index.LiveOffsets;
+import io.walnut.wal.logs.gaps.LiveOffsets;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;

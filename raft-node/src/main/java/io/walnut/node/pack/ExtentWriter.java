@@ -5,7 +5,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.BatchSummary;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.PackId;
-import io.walnut.wal.logs.index.LiveOffsets;
+import io.walnut.wal.logs.gaps.LiveOffsets;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

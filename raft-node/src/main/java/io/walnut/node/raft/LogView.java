@@ -116,6 +116,6 @@ public final class LogView {
     /** Returns the number of logs. */
     public int size() {
         LogStateMachine index = state.index();
-        return index.size() - (index.idempotencyLog().isPresent() ? 1 : 0);
+        return index.namedLogs();
     }
 }

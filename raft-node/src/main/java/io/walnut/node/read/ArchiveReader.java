@@ -8,7 +8,6 @@ import io.walnut.node.pack.ExtentTable;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.archive.Extent;
-import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.machine.ArchiveIndex;
 import java.io.IOException;
@@ -62,13 +61,22 @@ public final class ArchiveReader implements AutoCloseable {
     /**
      * Returns up to {@code limit} batches of one block from an archived offset on, or none if the patience has run out.
      *
+     * @param extents adjacent ones, from that of the offset on
      * @param aheadOffset the blocks below this offset will probably be read next
      * @param patience see {@link PageReader.Query}
      */
     List<ArchivedBatch> read(
-            ArchiveIndex index, Extents extents, long offset, long aheadOffset, int limit, @Nullable Duration patience)
+            ArchiveIndex index,
+            List<Extent> extents,
+            long offset,
+            long aheadOffset,
+            int limit,
+            @Nullable Duration patience)
             throws ArchiveUnavailableException {
-        Extent extent = extents.from(offset).getFirst();
+        if (extents.isEmpty()) {
+            return List.of(); // they were trimmed meanwhile
+        }
+        Extent extent = extents.getFirst();
         ExtentTable table = table(index, extent, patience);
         if (table == null) {
             return List.of();
@@ -78,10 +86,12 @@ public final class ArchiveReader implements AutoCloseable {
         return block == null ? List.of() : block.from(offset, limit);
     }
 
-    private void readAhead(ArchiveIndex index, Extents extents, long offset, long aheadOffset)
+    private void readAhead(ArchiveIndex index, List<Extent> extents, long offset, long aheadOffset)
             throws ArchiveUnavailableException {
         int left = READ_AHEAD;
-        for (Iterator<Extent> next = extents.overlapping(offset, aheadOffset).iterator();
+        for (Iterator<Extent> next = extents.stream()
+                        .takeWhile(extent -> extent.fromOffset() < aheadOffset)
+                        .iterator();
                 left > 0 && next.hasNext(); ) {
             Extent extent = next.next();
             if (caches().tables

@@ -6,12 +6,15 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.batch.RecordPage.Run;
 import io.walnut.node.pack.ArchivedBatch;
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.archive.ArchivedRange;
+import io.walnut.wal.logs.archive.BatchSummary;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.command.BatchReader;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.ArchiveIndex;
+import io.walnut.wal.logs.machine.ExtentReader;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.MalformedRecordException;
@@ -110,7 +113,7 @@ public final class PageReader {
         }
         OffsetRanges removed = span.compaction().removed();
         if (query.fromOffset < archived.endOffset()) {
-            return Optional.of(readArchived(archived, removed, query));
+            return Optional.of(readArchived(logId, archived, removed, query));
         }
         try {
             BatchReader reader = new BatchReader(commands, logId);
@@ -146,7 +149,8 @@ public final class PageReader {
                         .isPresent();
     }
 
-    private RecordPage readArchived(Extents archived, OffsetRanges removed, Query query) throws UnreadableException {
+    private RecordPage readArchived(long logId, Extents archived, OffsetRanges removed, Query query)
+            throws UnreadableException {
         ArchiveIndex known = index().archive();
         long first = skipGap(removed, query.fromOffset, query);
         long wanted =
@@ -156,7 +160,7 @@ public final class PageReader {
                     ? List.of()
                     : archive.read(
                             known,
-                            archived,
+                            extentsFrom(logId, first),
                             first,
                             first + wanted,
                             Math.clamp(wanted, 1, MOST_BATCHES),
@@ -173,6 +177,16 @@ public final class PageReader {
         }
     }
 
+    private List<Extent> extentsFrom(long logId, long offset) throws UnreadableException {
+        try {
+            return new ExtentReader(index(), commands).from(logId, offset);
+        } catch (IOException e) {
+            List<ArchivedRange> ranges = index().archive().extents(logId).from(offset);
+            throw new UnreadableException(
+                    ranges.isEmpty() ? offset + 1 : ranges.getFirst().toOffset(), e);
+        }
+    }
+
     private static Content content(ArchivedBatch batch) throws AcceptedLossException {
         ByteBuffer bytes = batch.bytes();
         if (bytes == null) {
@@ -182,7 +196,7 @@ public final class PageReader {
     }
 
     /** Like {@link LogStateMachine#locate}, but also finds archived batches, and may then return fewer. */
-    List<BatchLocation> locate(long logId, long offset, int limit) throws ArchiveUnavailableException {
+    List<BatchLocation> locate(long logId, long offset, int limit) throws IOException {
         List<BatchLocation> local =
                 index().locate(logId, offset, limit); // first, because batches only ever move to the archive
         ArchiveIndex known = index().archive();
@@ -190,7 +204,7 @@ public final class PageReader {
         long from = Math.max(offset, archived.startOffset());
         return from >= archived.endOffset()
                 ? local
-                : archive.read(known, archived, from, Long.MAX_VALUE, limit, null).stream()
+                : archive.read(known, extentsFrom(logId, from), from, Long.MAX_VALUE, limit, null).stream()
                         .map(batch -> known.visible(batch.location()))
                         .toList();
     }
@@ -200,6 +214,7 @@ public final class PageReader {
         return refine(
                 logId,
                 index().offsetAt(logId, timestampMs),
+                batches -> batches.lastMs() >= index().archive().storedTime(timestampMs),
                 (known, extent, _) -> archive.offsetAt(known, extent, known.storedTime(timestampMs)));
     }
 
@@ -208,23 +223,32 @@ public final class PageReader {
         return refine(
                 logId,
                 index().skipToRecordTime(logId, fromOffset, toOffset, timeMs),
+                batches -> batches.toOffset() >= toOffset || index().archive().highestRecordTime(batches) >= timeMs,
                 (known, extent, offset) -> offset >= toOffset
                         ? offset
                         : Math.min(toOffset, archive.skipToRecordTime(known, extent, offset, timeMs)));
     }
 
-    private interface ExtentSearch {
+    private interface BlockSearch {
         long find(ArchiveIndex known, Extent extent, long offset) throws ArchiveUnavailableException;
     }
 
     /** Continues a search of the index in the extent to which it has led. Like the index, throws {@link UncheckedIOException}. */
-    private Optional<Long> refine(long logId, Optional<Long> found, ExtentSearch search) {
+    private Optional<Long> refine(
+            long logId, Optional<Long> found, Predicate<BatchSummary> mayHave, BlockSearch search) {
         ArchiveIndex known = index().archive();
         return found.map(offset -> {
-            List<Extent> extents = known.extents(logId).from(offset);
             try {
-                return extents.isEmpty() ? offset : Math.max(offset, search.find(known, extents.getFirst(), offset));
-            } catch (ArchiveUnavailableException e) {
+                List<Extent> extents = extentsFrom(logId, offset);
+                if (extents.isEmpty()) {
+                    return offset;
+                }
+                Extent extent = extents.stream()
+                        .filter(one -> mayHave.test(one.batches()))
+                        .findFirst()
+                        .orElse(extents.getLast());
+                return Math.max(offset, search.find(known, extent, offset));
+            } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
         });

@@ -92,7 +92,15 @@ public final class RecordHash {
         long first = localOnly
                 ? Math.max(offset, pages.index().archive().extents(log.id()).endOffset())
                 : offset;
-        List<BatchLocation> batches = pages.locate(log.id(), first, AT_ONCE);
+        List<BatchLocation> batches;
+        try {
+            batches = pages.locate(log.id(), first, AT_ONCE);
+        } catch (PageReader.UnreadableException e) {
+            if (e.getCause() instanceof AcceptedLossException) {
+                return e.endOffset;
+            }
+            throw e;
+        }
         long from = Math.max(
                 first,
                 pages.index().describe(log.id()).map(LogInfo::startOffset).orElse(end));

@@ -1,6 +1,7 @@
 package io.walnut.node.tier;
 
 import io.walnut.node.task.Environment;
+import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
@@ -14,7 +15,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -23,7 +23,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -33,11 +32,15 @@ public final class ArchiveAdmin implements AutoCloseable {
     private static final int MAX_REQUESTS = 16;
     private static final Duration TURN_TIMEOUT = Duration.ofMinutes(30);
 
+    /** A scrub continues an interrupted one, unless what that has found is older than this. */
+    private static final Duration LONGEST_BREAK = Duration.ofDays(1);
+
     private final Environment environment;
     private final GroupTierMember member;
     private final TierProblems problems;
     private final PackScrubber scrubber;
     private final TierLeader leader;
+    private final ScrubPosition position;
     private final ExecutorService requests;
 
     /** Separate, because a scrub can take days. */
@@ -73,6 +76,8 @@ public final class ArchiveAdmin implements AutoCloseable {
         this.problems = problems;
         this.scrubber = scrubber;
         this.leader = leader;
+        this.position = new ScrubPosition(
+                Optional.of(member.config().dataDir().resolve("scrubbed-packs-on-request")), environment);
     }
 
     public Progress progress() {
@@ -87,32 +92,32 @@ public final class ArchiveAdmin implements AutoCloseable {
     /** Returns this cluster's own folder, followed by those of other clusters in which it still needs packs. */
     public List<Folder> folders() {
         String own = member.group().history();
-        Map<String, LongSummaryStatistics> sizes = new LinkedHashMap<>();
-        sizes.put(own, new LongSummaryStatistics());
-        index().neededPacks()
-                .forEach(pack -> sizes.computeIfAbsent(pack.history(), _ -> new LongSummaryStatistics())
-                        .accept(pack.bytes()));
+        Map<String, HeapUsage.Amount> sizes = new LinkedHashMap<>(Map.of(own, new HeapUsage.Amount(0, 0)));
+        sizes.putAll(index().neededByHistory());
         List<Folder> folders = new ArrayList<>();
         sizes.forEach((history, size) ->
-                folders.add(new Folder(Pack.prefix(history), history.equals(own), size.getCount(), size.getSum())));
+                folders.add(new Folder(Pack.prefix(history), history.equals(own), size.count(), size.bytes())));
         return own.isEmpty() ? List.of() : folders;
     }
 
     /** Returns the first places, sorted by pack, log and offset. */
     public List<Place> places() {
-        Map<PackId, Map.Entry<Pack, TierProblems.Finding>> findings = problems.findings().entrySet().stream()
-                .collect(Collectors.toMap(found -> found.getKey().id(), found -> found, (first, _) -> first));
-        return findings.isEmpty()
-                ? List.of()
-                : index().extentsIn(findings.keySet()).stream()
-                        .sorted(Comparator.comparing(Extent::pack))
-                        .flatMap(extent -> {
-                            var found = Objects.requireNonNull(findings.get(extent.pack()));
-                            return placesIn(
-                                    found.getKey(), extent, found.getValue().losses());
-                        })
-                        .limit(MAX_PLACES)
-                        .toList();
+        return problems.findings().entrySet().stream()
+                .sorted(Comparator.comparing(found -> found.getKey().id()))
+                .flatMap(found -> extentsIn(found.getKey())
+                        .flatMap(extent -> placesIn(
+                                found.getKey(), extent, found.getValue().losses())))
+                .limit(MAX_PLACES)
+                .toList();
+    }
+
+    private Stream<Extent> extentsIn(Pack pack) {
+        try {
+            return scrubber.extents.in(pack.id()).stream();
+        } catch (IOException e) {
+            failure = "archive: cannot find the records of " + pack.name() + ": " + e.getMessage();
+            return Stream.empty();
+        }
     }
 
     private Stream<Place> placesIn(Pack pack, Extent extent, @Nullable List<PackSalvage.Loss> losses) {
@@ -141,16 +146,18 @@ public final class ArchiveAdmin implements AutoCloseable {
         if (member.group().leader().isEmpty() && index().packCount() > 0) {
             throw new IOException("there is no leader to verify the packs; try again, or use --local");
         }
-        for (Pack pack : member.group().isReadyLeader()
-                ? index().neededPacks()
-                : problems.findings().keySet()) {
-            if (scrubs.isShutdown()) {
-                return;
+        boolean leads = member.group().isReadyLeader();
+        if (position.idleMs() > LONGEST_BREAK.toMillis()) {
+            position.moveTo(PackId.NONE);
+        }
+        for (Pack pack : problems.findings().keySet()) {
+            if (!leads || pack.id().compareTo(position.last()) <= 0) {
+                scrubber.verifyUnlessOutage(pack);
+                scrubbedBytes.add(pack.bytes());
             }
-            if (!scrubber.verify(pack)) {
-                scrubber.probe(index().newestNeededPack().orElse(pack));
-            }
-            scrubbedBytes.add(pack.bytes());
+        }
+        if (leads) {
+            scrubber.scrubAll(position, scrubbedBytes::add);
         }
     }
 

@@ -38,13 +38,13 @@ final class ArchiveRetention {
             due.addAll(index.expiringExtents(searchedMs));
         }
         ArchiveIndex.ExpiringExtent next = due.poll();
-        if (next != null && index.extents(next.extent().logId()).list().contains(next.extent())) {
-            long logId = next.extent().logId();
+        if (next != null
+                && next.range() instanceof Extent extent
+                && index.extents(extent.logId()).has(extent)) {
+            long logId = extent.logId();
             long before = Math.max(
-                    next.cutoffMs() > next.extent().batches().firstMs()
-                            ? reader.offsetAt(index, next.extent(), next.cutoffMs())
-                            : 0,
-                    offsetWithinBytes(index, next));
+                    next.cutoffMs() > extent.batches().firstMs() ? reader.offsetAt(index, extent, next.cutoffMs()) : 0,
+                    offsetWithinBytes(index, extent, next));
             if (removesRecords(logId, before)) {
                 member.commit(new Command.Retain(
                         searchedMs, List.of(new Command.Retain.Due(logId, before, next.cutoffMs(), next.maxBytes()))));
@@ -53,11 +53,12 @@ final class ArchiveRetention {
         return false;
     }
 
-    private long offsetWithinBytes(ArchiveIndex index, ArchiveIndex.ExpiringExtent expiring) throws IOException {
+    private long offsetWithinBytes(ArchiveIndex index, Extent extent, ArchiveIndex.ExpiringExtent expiring)
+            throws IOException {
         if (expiring.excessBytes() <= 0) {
             return 0;
         }
-        Extent extent = expiring.extent();
+
         BatchLocation batch = reader.batchAfter(index, extent, expiring.excessBytes());
         boolean exceeds = expiring.excessBytes() > extent.batches().bytes() - batch.bytes();
         return exceeds && !expiring.hasNewestBatch() ? batch.endOffset() : batch.baseOffset();

@@ -4,6 +4,7 @@ import io.walnut.node.config.TierConfig;
 import io.walnut.node.pack.ArchiveBlock;
 import io.walnut.node.pack.ExtentWriter;
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.machine.ArchiveIndex;
@@ -22,7 +23,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves the batches that are due from the WAL into packs. Each extent costs heap for as long as it lives, so the archiver waits for
+ * Moves the batches that are due from the WAL into packs. Each extent costs state and requests for as long as it lives, so the archiver waits for
  * large ones while it can, and joins small ones. For one thread.
  */
 final class Archiver {
@@ -65,19 +66,19 @@ final class Archiver {
         this.config = config;
     }
 
-    /** Writes at most one pack. Returns whether there may be more to do at once. */
+    /** Writes at most {@code tier.uploads} packs. Returns whether there may be more to do at once. */
     boolean step(TierMember.Round round) throws IOException {
         stalled.entrySet().removeIf(stall -> !isLocal(stall.getKey(), stall.getValue().offset));
         if (plan.isEmpty()) {
             plan(round);
         }
         try {
-            List<Share> shares = takeShares(round);
-            publisher.publish(round, encode(round, shares));
+            Map<Long, ArchiveIndex.Uploading> uploading = new HashMap<>();
+            publisher.publishAll(round, () -> encode(round, takeShares(round, uploading)), () -> !plan.isEmpty());
             if (planHasAll && plan.isEmpty()) {
                 dueSinceMs = NOTHING_DUE;
             }
-            return !plan.isEmpty() || (!shares.isEmpty() && backlogBytes >= config.packBytes() / 2);
+            return !plan.isEmpty() || (!uploading.isEmpty() && backlogBytes >= config.packBytes() / 2);
         } catch (IOException | RuntimeException e) {
             plan.clear();
             throw e;
@@ -133,7 +134,7 @@ final class Archiver {
     }
 
     /** Fills a pack from the plan. A log that does not fit goes to the end of the plan with its rest. */
-    private List<Share> takeShares(TierMember.Round round) {
+    private List<Share> takeShares(TierMember.Round round, Map<Long, ArchiveIndex.Uploading> uploading) {
         ArchiveIndex index = member.index().archive();
         List<Share> shares = new ArrayList<>();
         long bytesLeft = config.packBytes();
@@ -143,7 +144,9 @@ final class Archiver {
                 && batchesLeft > 0
                 && shares.size() < publisher.maxExtents()) {
             ArchiveIndex.Backlog log = plan.remove();
-            ArchiveIndex.LocalBatches local = index.dueBatches(log.logId(), round.nowMs(), bytesLeft, batchesLeft)
+            ArchiveIndex.Uploading earlier = uploading.getOrDefault(log.logId(), ArchiveIndex.Uploading.NONE);
+            ArchiveIndex.LocalBatches local = index.dueBatches(
+                            log.logId(), round.nowMs(), bytesLeft, batchesLeft, earlier)
                     .orElse(null);
             if (local == null) {
                 continue;
@@ -152,6 +155,9 @@ final class Archiver {
                     local.batches().stream().mapToLong(BatchLocation::bytes).sum();
             List<Extent> joined = smallTail(index.extents(log.logId()), local.fromOffset(), bytes);
             shares.add(new Share(log.logId(), local, joined));
+            uploading.put(
+                    log.logId(),
+                    new ArchiveIndex.Uploading(local.batches().getLast().endOffset(), earlier.bytes() + bytes));
             bytesLeft -= bytes + joined.stream().mapToLong(Extent::length).sum();
             batchesLeft -= local.batches().size();
             if ((bytesLeft <= 0 || batchesLeft <= 0) && isWorthAnExtent(log.bytes() - bytes)) {
@@ -166,16 +172,17 @@ final class Archiver {
      * last one would upload the records of a slow log hundreds of times; with this rule, the number grows with a logarithm.
      */
     private List<Extent> smallTail(Extents archived, long localOffset, long newBytes) {
-        List<Extent> list = archived.endOffset() == localOffset ? archived.list() : List.of();
+        List<ArchivedRange> list = archived.endOffset() == localOffset ? archived.list() : List.of();
         int from = list.size();
         for (long bytes = newBytes; from > 0 && bytes < 4L * config.blockBytes() + newBytes; from--) {
-            Extent before = list.get(from - 1);
-            if (before.length() >= config.blockBytes() || before.batches().bytes() > 2 * bytes) {
+            if (!(list.get(from - 1) instanceof Extent before)
+                    || before.length() >= config.blockBytes()
+                    || before.batches().bytes() > 2 * bytes) {
                 break;
             }
             bytes += before.batches().bytes();
         }
-        return list.subList(from, list.size());
+        return list.subList(from, list.size()).stream().map(Extent.class::cast).toList();
     }
 
     /** Joining is optional, so an old extent that the store refuses must not keep new records on the disks. */

@@ -76,4 +76,9 @@ record GroupTierMember(RaftMember group, GroupLeader leader, NodeConfig config) 
         return group.freeDiskBytes() < LOW_SEGMENTS * config.segmentBytes()
                 || group.followers().values().stream().anyMatch(FollowerFields::storageFull);
     }
+
+    @Override
+    public boolean isFull() {
+        return leader.freeSpace().isFull();
+    }
 }

@@ -87,6 +87,11 @@ final class Lineage {
         return isLinked(id) || id.compareTo(root) <= 0;
     }
 
+    /** Returns whether an id is from a copy that has not been given up. */
+    boolean isForeign(PackId id) {
+        return !isOwn(id) && !isAbandoned(id);
+    }
+
     boolean isAbandoned(PackId id) {
         PackId last = abandoned.ceiling(id);
         return last != null && runOf(last).equals(runOf(id));

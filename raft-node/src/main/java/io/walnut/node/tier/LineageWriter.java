@@ -95,7 +95,7 @@ final class LineageWriter {
         return lastId.term() == round.term()
                 && lineage.hasLink(lastId)
                 && (isInRun(barred()) || barred().equals(linkedTo))
-                && isInRun(new PackId(lastId.term(), lastId.number() + 2)) // one for the mark, and one for a pack
+                && isInRun(new PackId(lastId.term(), lastId.number() + 1 + TierConfig.MAX_UPLOADS)) // a mark and packs
                 && lineage.foreignMarks().stream().noneMatch(this::isInRun);
     }
 

@@ -4,22 +4,33 @@ import io.walnut.node.pack.ExtentWriter;
 import io.walnut.node.pack.PackWriter;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
+import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Future;
+import java.util.function.BooleanSupplier;
 
 /** Names, uploads, verifies and commits packs. For one thread, because committing a pack bars all earlier names. */
 final class PackPublisher {
-    private static final int MAX_EXTENTS = 4096;
+    private static final int MAX_EXTENTS = 1024;
 
     private final TierMember member;
     private final PackStore store;
     private final LineageWriter lineages;
     private final int maxExtents;
+    private final int uploads;
     private boolean lastCommitFailed;
 
+    /** After a failure, one pack is tried alone, so that a failing store collects few strays. */
+    private boolean hasFailed;
+
     /** @param entryBytes largest command */
-    PackPublisher(TierMember member, PackStore store, LineageWriter lineages, int entryBytes) {
+    PackPublisher(TierMember member, PackStore store, LineageWriter lineages, int entryBytes, int uploads) {
+        this.uploads = uploads;
         this.member = member;
         this.store = store;
         this.lineages = lineages;
@@ -30,18 +41,60 @@ final class PackPublisher {
         return maxExtents;
     }
 
-    void publish(TierMember.Round round, List<ExtentWriter> extents) throws IOException {
-        if (!extents.isEmpty()) {
-            store.requireRecentPack(member.index().archive());
-            publishAfterLoss(round, extents);
-        }
+    /** Makes the content of the next pack. */
+    interface PackContent {
+        List<ExtentWriter> next() throws IOException;
     }
 
     /**
-     * Also works if all recent packs are lost, provided that the lineage shows this to be the right store. After a failed commit, the
-     * object stays in the store, because the command may still be committed. {@link PackSweeper} decides.
+     * Makes packs while {@code hasMore} holds, up to the number that may be uploaded at a time, and commits them in order. A pack that is left
+     * after a failure stays in the store, because its command may still be committed. {@link PackSweeper} decides.
      */
+    void publishAll(TierMember.Round round, PackContent content, BooleanSupplier hasMore) throws IOException {
+        Queue<Future<Command.Archive>> running = new ArrayDeque<>();
+        try {
+            for (int left = hasFailed ? 1 : uploads; left > 0; left--) {
+                List<ExtentWriter> extents = content.next();
+                left = hasMore.getAsBoolean() ? left : 1;
+                if (extents.isEmpty()) {
+                    break;
+                }
+                if (running.isEmpty()) {
+                    store.requireRecentPack(member.index().archive());
+                    prepare(round);
+                }
+                hasFailed = true;
+                PackWriter.Encoded pack = PackWriter.encode(lineages.nextId(), round.history(), extents);
+                running.add(
+                        left == 1 && running.isEmpty()
+                                ? CompletableFuture.completedFuture(upload(pack))
+                                : store.inBackground(() -> upload(pack)));
+            }
+            while (!running.isEmpty()) {
+                commit(PackStore.await(running.remove()));
+                hasFailed = !running.isEmpty();
+            }
+        } finally {
+            running.forEach(PackPublisher::awaitEnd);
+        }
+    }
+
+    /** Without this wait, the packs of failed attempts could fill the heap. */
+    private static void awaitEnd(Future<Command.Archive> upload) {
+        try {
+            var _ = PackStore.await(upload);
+        } catch (IOException e) {
+            // The caller reports the first failure.
+        }
+    }
+
+    /** Also works if all recent packs are lost, provided that the lineage shows this to be the right store. */
     void publishAfterLoss(TierMember.Round round, List<ExtentWriter> extents) throws IOException {
+        prepare(round);
+        commit(upload(PackWriter.encode(lineages.nextId(), round.history(), extents)));
+    }
+
+    private void prepare(TierMember.Round round) throws IOException {
         if (lastCommitFailed) {
             // While the group cannot commit, each upload would become a stray pack that cannot be deleted either.
             lineages.confirmLeadership(round);
@@ -49,11 +102,17 @@ final class PackPublisher {
         }
         store.requireSharedBy(round.history(), member.votersInDirectory());
         lineages.update(round);
-        PackWriter.Encoded encoded = PackWriter.encode(lineages.nextId(), round.history(), extents);
-        store.put(encoded.command().pack(), encoded.bytes());
-        verifyOrDelete(encoded.command().pack());
+    }
+
+    private Command.Archive upload(PackWriter.Encoded pack) throws IOException {
+        store.put(pack.command().pack(), pack.bytes());
+        verifyOrDelete(pack.command().pack());
+        return pack.command();
+    }
+
+    private void commit(Command.Archive command) {
         try {
-            member.commit(encoded.command());
+            member.commit(command);
         } catch (CompletionException e) {
             lastCommitFailed = true;
             throw e;

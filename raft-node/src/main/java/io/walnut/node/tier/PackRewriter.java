@@ -1,5 +1,6 @@
 package io.walnut.node.tier;
 
+import com.google.common.collect.Lists;
 import io.walnut.node.config.TierConfig;
 import io.walnut.node.pack.ArchiveBlock;
 import io.walnut.node.pack.ExtentWriter;
@@ -9,21 +10,20 @@ import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.machine.ArchiveIndex;
+import io.walnut.wal.logs.machine.ExtentSearch;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.HashSet;
-import java.util.LinkedHashSet;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Queue;
-import java.util.SequencedSet;
-import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,61 +42,87 @@ final class PackRewriter {
     /** A search looks at all packs, so one is made only once in this many intervals. */
     private static final int SEARCH_INTERVALS = 30;
 
+    private static final int PACKS_PER_SEARCH = 16_384;
+
     private final TierMember member;
     private final PackStore store;
     private final PackPublisher publisher;
     private final TierProblems problems;
     private final TierConfig config;
-    private final SequencedSet<PackId> due = new LinkedHashSet<>();
+    private final ExtentPager pager;
+    private final DamagedExtents damaged;
+
+    /** The extents of each pack that is due. */
+    private final Deque<List<Extent>> due = new ArrayDeque<>();
+
+    /** Those of a group that has failed. Each pack is tried alone, so that one which the store refuses does not hold up the others. */
+    private final Queue<List<Extent>> suspects = new ArrayDeque<>();
+
+    private @Nullable ExtentSearch search;
     private long searchedMs;
 
-    /** The packs of a group that has failed. Each is tried alone, so that one which the store refuses does not hold up the others. */
-    private final Queue<PackId> suspects = new ArrayDeque<>();
+    /** The next search takes the packs after this one, so that those which cannot be rewritten do not hold up the others. */
+    private PackId searchedTo = PackId.NONE;
+
+    private int searchedPacks;
 
     PackRewriter(
-            TierMember member, PackStore store, PackPublisher publisher, TierProblems problems, TierConfig config) {
+            TierMember member,
+            PackStore store,
+            PackPublisher publisher,
+            ExtentPager pager,
+            TierProblems problems,
+            TierConfig config) {
         this.member = member;
         this.store = store;
         this.publisher = publisher;
+        this.pager = pager;
         this.problems = problems;
         this.config = config;
+        this.damaged = new DamagedExtents(member::extents, problems);
     }
 
-    /** Writes at most one pack. Returns whether there is more to do. */
+    /** Writes at most {@code tier.uploads} packs. Returns whether there is more to do. */
     boolean step(TierMember.Round round) throws IOException {
-        ArchiveIndex index = member.index().archive();
         if (!suspects.isEmpty()) {
-            rewrite(index, round, takeExtents(index, Set.of(suspects.remove())));
+            publisher.publishAll(round, () -> copy(suspects.remove()), () -> false);
             return true;
         }
-        if (due.isEmpty() && round.isAfter(searchedMs, config.pause(SEARCH_INTERVALS))) {
-            searchedMs = round.nowMs();
-            search(index, round);
+        if (due.isEmpty()) {
+            findDue(round);
         }
-        Set<PackId> packs = new HashSet<>();
-        for (long bytes = 0; !due.isEmpty() && bytes < config.packBytes(); ) {
-            PackId next = due.removeFirst();
-            packs.add(next);
-            bytes += index.pack(next).map(PackUsage::liveBytes).orElse(0L);
-        }
+        List<List<Extent>> tried = new ArrayList<>();
         try {
-            rewrite(index, round, packs.isEmpty() ? List.of() : takeExtents(index, packs));
+            publisher.publishAll(round, () -> copy(takeExtents(tried)), () -> !due.isEmpty());
         } catch (IOException e) {
-            suspects.addAll(packs);
+            suspects.addAll(tried);
             throw e;
         }
         return !due.isEmpty();
+    }
+
+    private void findDue(TierMember.Round round) {
+        if (search == null && round.isAfter(searchedMs, config.pause(SEARCH_INTERVALS))) {
+            searchedMs = round.nowMs();
+            search = new ExtentSearch(duePacks(member.index().archive(), round));
+            searchedPacks = search.found().size();
+        }
+        if (search != null && search.step(member.extents())) {
+            NavigableMap<PackId, List<Extent>> found = search.found();
+            found.values().forEach(extents -> due.addAll(Lists.partition(extents, publisher.maxExtents())));
+            searchedTo =
+                    searchedPacks == PACKS_PER_SEARCH || found.size() < searchedPacks ? found.lastKey() : PackId.NONE;
+            search = null;
+        }
     }
 
     /** Copies the extents of a damaged pack without what is lost. Leaves out any extent that has lost more than was accepted. */
     void acceptLoss(TierMember.Round round, Pack pack, Predicate<PackSalvage.Loss> accepted) throws IOException {
         var salvage = new PackSalvage(store, pack);
         List<ExtentWriter> copies = new ArrayList<>();
-        for (Extent extent : member.index().archive().extentsIn(Set.of(pack.id()))) {
+        for (Extent extent : pager.takeOut(damaged.in(pack.id()))) {
             LogStateMachine.Span log = member.index().span(extent.logId(), 0, 0).orElse(null);
-            if (log == null
-                    || log.log().startOffset() >= extent.toOffset()
-                    || copies.size() == publisher.maxExtents()) {
+            if (log == null || log.log().startOffset() >= extent.toOffset()) {
                 continue;
             }
             long from = Math.max(log.log().startOffset(), extent.fromOffset());
@@ -114,75 +140,87 @@ final class PackRewriter {
                 PackSalvage.copy(parts, log.compaction().removed(), copies.getLast());
             }
         }
-        if (!copies.isEmpty()) {
-            publisher.publishAfterLoss(round, copies);
+        for (List<ExtentWriter> some : Lists.partition(copies, publisher.maxExtents())) {
+            publisher.publishAfterLoss(round, some);
         }
     }
 
-    private void search(ArchiveIndex index, TierMember.Round round) {
+    private List<PackId> duePacks(ArchiveIndex index, TierMember.Round round) {
         // A quarter of the deadline is for waiting, a quarter for rewriting, and the rest for the delete delay.
-        long longestWaitMs = (config.eraseWithin().isZero()
-                        ? Long.MAX_VALUE
-                        : config.eraseWithin().toMillis())
-                / 4;
-        Optional<IOException> late = Optional.empty();
-        for (PackUsage usage : index.packsWithDeadBytes()) {
-            int delays = 2 * usage.liveBytes() < usage.pack().bytes() ? 1 : DELAYS_IF_MOSTLY_LIVE;
-            if (!usage.isUnused()
-                    && usage.pack().history().equals(round.history())
-                    && usage.hasWaited(
-                            Math.min(
-                                    longestWaitMs, delays * config.deleteDelay().toMillis()),
-                            round.nowMs())) {
-                due.add(usage.pack().id());
-                if (late.isEmpty()
-                        && usage.hasWaited(
-                                4 * longestWaitMs - config.deleteDelay().toMillis(), round.nowMs())) {
-                    late = Optional.of(new IOException(usage.pack().name()
-                            + " should have been rewritten by now; raise storage.erase-within if this lasts"));
-                }
-            }
-        }
-        problems.report(ERASE, late);
-        problems.damagedPacks().forEach(pack -> due.add(pack.id()));
-        if (config.copyInherited()) {
-            inherited(index, round.history()).forEach(pack -> due.add(pack.id()));
-        }
+        long deadlineMs = config.eraseWithin().isZero()
+                ? Long.MAX_VALUE
+                : config.eraseWithin().toMillis();
+        long delayMs = config.deleteDelay().toMillis();
+        List<PackUsage> partlyDead = index.packsWithDeadBytes().stream()
+                .filter(usage -> !usage.isUnused()
+                        && usage.pack().history().equals(round.history())
+                        && usage.pack().id().compareTo(searchedTo) > 0)
+                .filter(usage -> usage.hasWaited(
+                        Math.min(
+                                deadlineMs / 4,
+                                delayMs * (2 * usage.liveBytes() < usage.pack().bytes() ? 1 : DELAYS_IF_MOSTLY_LIVE)),
+                        round.nowMs()))
+                .limit(PACKS_PER_SEARCH)
+                .toList();
+        problems.report(
+                ERASE,
+                partlyDead.stream()
+                        .filter(usage -> usage.hasWaited(deadlineMs - delayMs, round.nowMs()))
+                        .findFirst()
+                        .map(late -> new IOException(late.pack().name()
+                                + " should have been rewritten by now; raise storage.erase-within if this lasts")));
+        return Stream.of(
+                        partlyDead.stream().map(PackUsage::pack),
+                        problems.damagedPacks().stream(),
+                        inherited(index, round.history(), searchedTo)
+                                .limit(config.copyInherited() ? PACKS_PER_SEARCH : 0))
+                .flatMap(packs -> packs.map(Pack::id))
+                .filter(id -> id.compareTo(searchedTo) > 0)
+                .sorted()
+                .distinct()
+                .limit(PACKS_PER_SEARCH)
+                .toList();
     }
 
     /** Returns the needed packs that other clusters own. They are older than all of this cluster's own. */
-    static Stream<Pack> inherited(ArchiveIndex index, String history) {
+    static Stream<Pack> inherited(ArchiveIndex index, String history, PackId after) {
         return Stream.iterate(
-                        index.neededPackAfter(PackId.NONE),
+                        index.neededPackAfter(after),
                         Optional::isPresent,
                         pack -> index.neededPackAfter(pack.orElseThrow().id()))
                 .map(Optional::orElseThrow)
                 .takeWhile(pack -> !pack.history().equals(history));
     }
 
-    /** Returns as many extents of these packs as fit into one. The packs of the others stay due. */
-    private List<Extent> takeExtents(ArchiveIndex index, Set<PackId> packs) {
-        List<Extent> all = new ArrayList<>(index.extentsIn(packs));
-        all.sort(Comparator.comparing(Extent::pack));
-        List<Extent> taken = new ArrayList<>();
+    /** Returns the extents of as many due packs as fit into one, and adds those packs to {@code taken}. */
+    private List<Extent> takeExtents(List<List<Extent>> taken) {
+        List<Extent> extents = new ArrayList<>();
         long bytes = 0;
-        for (Extent extent : all) {
-            // The first pack never stays due, so that the rewriter comes to an end even if no extent can be read.
-            boolean first = extent.pack().equals(all.getFirst().pack());
-            bytes += extent.length();
-            if (taken.size() < publisher.maxExtents() && (first || bytes <= config.packBytes())) {
-                taken.add(extent);
-            } else if (!first) {
-                due.addFirst(extent.pack());
+        while (!due.isEmpty()) {
+            bytes += due.element().stream().mapToLong(Extent::length).sum();
+            if (!extents.isEmpty()
+                    && (bytes > config.packBytes()
+                            || extents.size() + due.element().size() > publisher.maxExtents())) {
+                break;
             }
+            taken.add(due.remove());
+            extents.addAll(taken.getLast());
         }
-        return taken;
+        return extents;
     }
 
-    private void rewrite(ArchiveIndex index, TierMember.Round round, List<Extent> extents) throws IOException {
+    private List<ExtentWriter> copy(List<Extent> wanted) throws IOException {
+        ArchiveIndex index = member.index().archive();
+        List<Extent> extents = new ArrayList<>();
+        for (Extent extent : wanted) {
+            if (member.extents().isLive(extent)) {
+                extents.add(extent);
+            }
+        }
         Map<Extent, List<ArchiveBlock>> intact = store.read(index, extents);
         List<ExtentWriter> copies = new ArrayList<>();
-        for (Extent extent : extents) {
+        for (Extent extent :
+                pager.takeOut(extents.stream().filter(intact::containsKey).toList())) {
             List<ArchiveBlock> blocks = intact.remove(extent);
             Extents log = index.extents(extent.logId());
             if (blocks != null && !log.isEmpty() && log.startOffset() < extent.toOffset()) {
@@ -192,6 +230,6 @@ final class PackRewriter {
                 copies.getLast().addAll(blocks);
             }
         }
-        publisher.publish(round, copies);
+        return copies;
     }
 }

@@ -4,33 +4,49 @@ import io.walnut.node.config.TierConfig;
 import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.machine.ArchiveIndex;
+import io.walnut.wal.logs.machine.ExtentReader;
 import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Set;
+import java.util.Optional;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 
 /**
- * Looks for packs that are damaged or missing before a reader needs them. The leader reads all packs slowly, in random order, so that
- * changes of the leader do not keep it at the oldest ones. Every member probes the newest pack, which shows whether it reaches the same
+ * Looks for packs that are damaged or missing before a reader needs them. The leader reads all packs slowly, in stripes. A member continues where
+ * it stopped when it leads again, also after a restart. Every member probes the newest pack, which shows whether it reaches the same
  * store as the leader. For one thread.
  */
 final class PackScrubber {
     private static final int PROBE_INTERVALS = 30;
 
+    /** A pass crosses the archive this often. In plain order, a slow scrub would only read the packs that retention deletes next. */
+    private static final int STRIPES = 256;
+
     private final Supplier<ArchiveIndex> index;
     private final PackStore store;
     private final TierProblems problems;
     private final TierConfig config;
-    private final List<Pack> pass = new ArrayList<>();
+    private final ScrubPosition position;
+    final DamagedExtents extents;
     private long nextProbeMs;
     private long nextPassMs;
     private long nextPackMs;
 
-    PackScrubber(Supplier<ArchiveIndex> index, PackStore store, TierProblems problems, TierConfig config) {
-        this.index = index;
+    PackScrubber(
+            Supplier<ExtentReader> reader,
+            PackStore store,
+            TierProblems problems,
+            TierConfig config,
+            Optional<Path> positionFile) {
+        this.index = () -> reader.get().index().archive();
+        this.extents = new DamagedExtents(reader, problems);
+        this.position = new ScrubPosition(positionFile, store.environment);
         this.store = store;
         this.problems = problems;
         this.config = config;
@@ -57,6 +73,29 @@ final class PackScrubber {
         }
     }
 
+    /** Verifies the needed packs after a position, as fast as the store allows. Throws during an outage. For any thread. */
+    void scrubAll(ScrubPosition at, LongConsumer onVerified) throws IOException {
+        PackId end = index.get().barred();
+        for (Pack pack = index.get().neededPackAfter(at.last()).orElse(null);
+                pack != null && pack.id().compareTo(end) <= 0;
+                pack = index.get().neededPackAfter(pack.id()).orElse(null)) {
+            verifyUnlessOutage(pack);
+            onVerified.accept(pack.bytes());
+            at.moveTo(pack.id());
+        }
+        at.moveTo(PackId.NONE);
+    }
+
+    void verifyUnlessOutage(Pack pack) throws IOException {
+        boolean intact = verify(pack);
+        if (Thread.currentThread().isInterrupted()) {
+            throw new InterruptedIOException("this node is stopping");
+        }
+        if (!intact) {
+            probe(index.get().newestNeededPack().orElse(pack));
+        }
+    }
+
     /** Stops at the first pack that is still damaged, which bounds the downloads while damage persists. */
     private void recheck() {
         List<Pack> damaged = new ArrayList<>(problems.findings().keySet());
@@ -69,18 +108,36 @@ final class PackScrubber {
     }
 
     private void scrub(long nowMs) {
-        if (pass.isEmpty() && nowMs >= nextPassMs) {
-            nextPassMs = nowMs + config.scrubInterval().toMillis();
-            pass.addAll(index.get().neededPacks());
-            Collections.shuffle(pass, store.environment.random());
-        }
-        if (!pass.isEmpty()) {
-            Pack pack = pass.removeLast();
-            if (isNeeded(pack)) {
-                nextPackMs = nowMs + 1_000L * pack.bytes() / config.scrubRate();
-                check(pack);
+        if (position.last().equals(PackId.NONE)) {
+            if (nowMs < nextPassMs) {
+                return;
             }
+            nextPassMs = nowMs + config.scrubInterval().toMillis();
         }
+        Optional<Pack> next = after(position.last());
+        next.ifPresent(pack -> {
+            nextPackMs = nowMs + 1_000L * pack.bytes() / config.scrubRate();
+            check(pack);
+        });
+        if (!Thread.currentThread().isInterrupted()) {
+            position.moveTo(next.map(Pack::id).orElse(PackId.NONE));
+        }
+    }
+
+    private Optional<Pack> after(PackId last) {
+        ArchiveIndex packs = index.get();
+        PackId at = last;
+        for (long stripe = last.number() % STRIPES; stripe < STRIPES; stripe++) {
+            for (Optional<Pack> next = packs.neededPackAfter(at);
+                    next.isPresent();
+                    next = packs.neededPackAfter(next.get().id())) {
+                if (next.get().id().number() % STRIPES == stripe) {
+                    return next;
+                }
+            }
+            at = PackId.NONE;
+        }
+        return Optional.empty();
     }
 
     private void check(Pack pack) {
@@ -124,7 +181,7 @@ final class PackScrubber {
         var salvage = new PackSalvage(store, pack);
         List<PackSalvage.Loss> losses = new ArrayList<>();
         try {
-            for (Extent extent : index.get().extentsIn(Set.of(pack.id()))) {
+            for (Extent extent : extents.in(pack.id())) {
                 losses.addAll(PackSalvage.losses(extent.logId(), salvage.read(extent), 0));
             }
             problems.examined(pack, losses);

@@ -12,15 +12,16 @@ import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.machine.ArchiveIndex;
 import java.io.Closeable;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -37,7 +38,8 @@ final class PackStore implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PackStore.class);
     private static final int MAX_PROBES = 16;
     private static final int VERIFY_BYTES = 4 << 20;
-    private static final int PARALLEL_READS = 8;
+    private static final int THREADS = 12;
+    private static final int SHARED_READ_BYTES = 1 << 20;
     private static final String MEMBERS = "members/";
     private static final String MEMBER_PREFIX = "node-";
 
@@ -47,11 +49,11 @@ final class PackStore implements AutoCloseable {
     private final ObjectStore store;
     private final TierProblems problems;
     private final Map<Thread, Long> waitingSinceNanos = new ConcurrentHashMap<>();
-    private final ExecutorService reads;
+    private final ExecutorService threads;
 
     PackStore(ObjectStore store, TierProblems problems, Environment environment) {
         this.environment = environment;
-        this.reads = Executors.newFixedThreadPool(PARALLEL_READS, environment.threads("tier-copy-"));
+        this.threads = Executors.newFixedThreadPool(THREADS, environment.threads("tier-copy-"));
         this.store = store;
         this.problems = problems;
     }
@@ -152,43 +154,81 @@ final class PackStore implements AutoCloseable {
 
     /** Returns the verified blocks of extents, without trimmed blocks. Leaves out damaged extents, and reports their packs. */
     Map<Extent, List<ArchiveBlock>> read(ArchiveIndex index, List<Extent> extents) throws IOException {
-        Map<Extent, List<ArchiveBlock>> found = new ConcurrentHashMap<>();
-        List<Future<?>> requests = new ArrayList<>();
+        Map<Extent, List<ArchiveBlock>> found = new HashMap<>();
+        List<Future<Map<Extent, List<ArchiveBlock>>>> requests = new ArrayList<>();
         try {
-            for (Extent extent : extents) {
-                index.pack(extent.pack())
-                        .ifPresent(usage -> requests.add(reads.submit(() -> read(
-                                        usage.pack(),
-                                        extent,
-                                        index.extents(extent.logId()).startOffset())
-                                .ifPresent(blocks -> found.put(extent, blocks)))));
+            for (List<Extent> near : groupsForOneRequest(extents)) {
+                index.pack(near.getFirst().pack())
+                        .ifPresent(usage -> requests.add(inBackground(() -> read(index, usage.pack(), near))));
             }
-            for (Future<?> request : requests) {
-                request.get();
+            for (var request : requests) {
+                found.putAll(await(request));
             }
             return found;
-        } catch (ExecutionException e) {
-            throw e.getCause() instanceof UncheckedIOException failure
-                    ? Objects.requireNonNull(failure.getCause())
-                    : new IOException(e.getCause());
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IOException("this node is stopping", e);
         } finally {
             requests.forEach(request -> request.cancel(false));
         }
     }
 
-    private Optional<List<ArchiveBlock>> read(Pack pack, Extent extent, long startOffset) {
+    /** Slow logs are archived together, so the small extents that a round joins lie side by side in a few packs. */
+    private static List<List<Extent>> groupsForOneRequest(List<Extent> extents) {
+        List<List<Extent>> groups = new ArrayList<>();
+        for (Extent extent : extents.stream()
+                .sorted(Comparator.comparing(Extent::pack).thenComparingInt(Extent::position))
+                .toList()) {
+            Extent first = groups.isEmpty() ? null : groups.getLast().getFirst();
+            if (first == null
+                    || !first.pack().equals(extent.pack())
+                    || extent.position() + extent.length() - first.position() > SHARED_READ_BYTES) {
+                groups.add(new ArrayList<>());
+            }
+            groups.getLast().add(extent);
+        }
+        return groups;
+    }
+
+    private Map<Extent, List<ArchiveBlock>> read(ArchiveIndex index, Pack pack, List<Extent> near) throws IOException {
+        Map<Extent, List<ArchiveBlock>> found = new HashMap<>();
+        int from = near.getFirst().position();
         try {
-            return Optional.of(ExtentTable.blocks(extent, get(pack, extent.position(), extent.length()), startOffset));
+            ByteBuffer all =
+                    get(pack, from, near.getLast().position() + near.getLast().length() - from);
+            for (Extent extent : near) {
+                // A copy does not keep the bytes between the extents in the heap.
+                ByteBuffer own = near.size() == 1
+                        ? all
+                        : ByteBuffer.allocate(extent.length()).put(0, all, extent.position() - from, extent.length());
+                found.put(
+                        extent,
+                        ExtentTable.blocks(
+                                extent, own, index.extents(extent.logId()).startOffset()));
+            }
         } catch (IOException e) {
             if (!ArchiveUnavailableException.isDamage(e)) {
                 problems.suspect(pack);
-                throw new UncheckedIOException(e);
+                throw e;
             }
             problems.failed(pack, e);
-            return Optional.empty();
+            for (int i = found.size(); near.size() > 1 && i < near.size(); i++) {
+                found.putAll(read(index, pack, List.of(near.get(i))));
+            }
+        }
+        return found;
+    }
+
+    /** Sends requests from another thread. */
+    <T> Future<T> inBackground(Callable<T> requests) {
+        return threads.submit(requests);
+    }
+
+    static <T> T await(Future<T> requests) throws IOException {
+        try {
+            return requests.get();
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof IOException failure ? failure : new IOException(e.getCause());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("this node is stopping", e);
         }
     }
 
@@ -251,6 +291,6 @@ final class PackStore implements AutoCloseable {
 
     @Override
     public void close() {
-        reads.shutdownNow();
+        threads.shutdownNow();
     }
 }

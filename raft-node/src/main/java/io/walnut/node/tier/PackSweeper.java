@@ -1,24 +1,24 @@
 package io.walnut.node.tier;
 
+import com.google.common.collect.Comparators;
 import io.walnut.node.config.TierConfig;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
-import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.machine.ArchiveIndex;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.BitSet;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,11 +30,15 @@ import org.slf4j.LoggerFactory;
 final class PackSweeper {
     private static final Logger LOG = LoggerFactory.getLogger(PackSweeper.class);
     private static final int SWEEP_INTERVALS = 10;
-    private static final Duration LONGEST_LIST_PAUSE = Duration.ofHours(1);
+    private static final Duration LIST_PAUSE = Duration.ofHours(1);
+
+    /** A larger folder is listed in another thread, while archiving goes on. */
+    private static final int PACKS_LISTED_AT_ONCE = 2_000;
+
     private static final int DELETES_PER_STEP = 16;
 
     /** A later listing finds the objects beyond this number. */
-    private static final int MAX_QUEUED = 10_000;
+    private static final int MAX_QUEUED = PackListing.MAX_NAMES;
 
     /** Release 0.3.0 writes no lineage, and its last leader may have been stopped during an upload. */
     private static final int TOLERATED_PACKS = 1;
@@ -55,6 +59,12 @@ final class PackSweeper {
     private long sweptMs;
     private long listedMs;
     private long listedTerm = -1;
+    private boolean hasMoreStrays;
+    private @Nullable Future<PackListing> listing;
+    private long listingTerm;
+
+    /** The packs that the last sweep has retired, and that are not in {@link #deletable} yet. */
+    private Iterator<Pack> retired = Collections.emptyIterator();
 
     PackSweeper(TierMember member, PackStore store, LineageWriter lineages, TierProblems problems, TierConfig config) {
         this.member = member;
@@ -66,22 +76,20 @@ final class PackSweeper {
 
     /** Returns whether there is more to delete. */
     boolean step(TierMember.Round round) throws IOException {
-        // Repeated, because the upload of a deposed leader may arrive at any time.
-        if (round.term() != listedTerm
-                || round.isAfter(listedMs, config.deleteDelay())
-                || round.isAfter(listedMs, LONGEST_LIST_PAUSE)) {
-            findStrays(round);
-            listedTerm = round.term();
-            listedMs = round.nowMs();
+        list(round);
+        if (round.term() != listedTerm) {
+            return false; // the listing may show a copy of the cluster
         }
-        if (round.isAfter(sweptMs, config.pause(SWEEP_INTERVALS))) {
+        if (!retired.hasNext() && round.isAfter(sweptMs, config.pause(SWEEP_INTERVALS))) {
             if (index().needsSweep(round.nowMs(), config.deleteDelay().toMillis()) && isOnlyUser(round)) {
                 sweep(round);
             }
             sweptMs = round.nowMs();
         }
+        queueRetired(round);
         if (!deletable.isEmpty() && !isOnlyUser(round)) {
             deletable.clear();
+            hasMoreStrays = false;
         }
         for (int left = DELETES_PER_STEP; left > 0 && !deletable.isEmpty(); left--) {
             var next = deletable.pollFirstEntry();
@@ -101,19 +109,20 @@ final class PackSweeper {
 
     /** Gives up the copies of this cluster that have written to the store so far. */
     void claim(TierMember.Round round) throws IOException {
-        var listing = new Listing(round);
-        listing.lineage.foreignMarks().forEach(listing::addForeign);
+        Lineage lineage = lineages.read(round);
+        var listed = new PackListing(store, index(), round.history(), lineage);
+        lineage.foreignMarks().forEach(listed::addForeign);
         lineages.confirmLeadership(round);
-        if (listing.missing().findAny().isPresent()) {
+        if (!listed.missing.isEmpty()) {
             throw new IOException(
                     "the store lacks packs that this cluster needs, so this may be the outdated copy; start the newest"
                             + " data directories, or first run 'walnut cluster scrub' and 'walnut cluster accept-loss'");
         }
-        for (PackId last : listing.lastForeignByRun.values()) {
+        for (PackId last : listed.lastForeignByRun.values()) {
             store.putEmpty(Lineage.folder(round.history()) + Lineage.abandonedName(last));
             LOG.warn("archive: an operator has given up the copy of this cluster that wrote up to {}", last.fileName());
         }
-        findStrays(round);
+        findStrays(round, listed);
     }
 
     /** An abandoned copy that still runs gets one delay in which to leave another mark. */
@@ -140,48 +149,98 @@ final class PackSweeper {
     }
 
     private void sweep(TierMember.Round round) {
-        List<PackUsage> before = index().packsWithDeadBytes();
-        member.commit(new Command.SweepPacks(round.nowMs(), config.deleteDelay().toMillis(), PackId.NONE));
-        before.stream()
-                .map(PackUsage::pack)
-                .filter(pack -> pack.history().equals(round.history()) && index().mayDelete(pack.id()))
-                .forEach(pack -> queue(pack.id().fileName(), "no log has needed it for tier.delete-delay"));
+        long delayMs = config.deleteDelay().toMillis();
+        // Also if the commit fails, because it may take effect nevertheless.
+        retired = index().expiredPacks(round.nowMs(), delayMs).iterator();
+        member.commit(new Command.SweepPacks(round.nowMs(), delayMs, PackId.NONE));
     }
 
-    private void findStrays(TierMember.Round round) throws IOException {
-        var listing = new Listing(round);
-        listing.missing().forEach(problems::suspect);
-        String foreign = "";
-        if (listing.foreignPacks > 0) {
-            lineages.confirmLeadership(round);
-            foreign = Pack.prefix(round.history())
-                    + Collections.max(listing.lastForeignByRun.values()).fileName();
-            LOG.warn("archive: packs={} last={}: keeping packs of unknown origin", listing.foreignPacks, foreign);
+    private void queueRetired(TierMember.Round round) {
+        while (retired.hasNext() && deletable.size() < MAX_QUEUED) {
+            Pack pack = retired.next();
+            if (pack.history().equals(round.history()) && index().mayDelete(pack.id())) {
+                queue(pack.id().fileName(), "no log has needed it for tier.delete-delay");
+            }
         }
-        problems.foreignPack(listing.foreignPacks > TOLERATED_PACKS ? foreign : "");
-        straySinceMs.keySet().retainAll(listing.strays.keySet());
+    }
+
+    /** Lists the folder in each term, and again from time to time, because the upload of a deposed leader may arrive at any time. */
+    private void list(TierMember.Round round) throws IOException {
+        if (listing == null
+                && (round.term() != listedTerm
+                        || round.isAfter(listedMs, listPause())
+                        || (hasMoreStrays && deletable.isEmpty()))) {
+            Lineage lineage = lineages.read(round);
+            ArchiveIndex index = index();
+            listingTerm = round.term();
+            listing = index.packCount() < PACKS_LISTED_AT_ONCE
+                    ? CompletableFuture.completedFuture(new PackListing(store, index, round.history(), lineage))
+                    : store.inBackground(() -> new PackListing(store, index, round.history(), lineage));
+        }
+        Future<PackListing> running = listing;
+        if (running != null && running.isDone()) {
+            listing = null;
+            if (listingTerm == round.term()) {
+                findStrays(round, PackStore.await(running));
+                listedTerm = round.term();
+                listedMs = round.nowMs();
+            }
+        }
+    }
+
+    /** Grows with a large archive, so that listings cost about one request in 100 seconds. */
+    private Duration listPause() {
+        Duration usual = Comparators.min(config.deleteDelay(), LIST_PAUSE);
+        Duration pause = index().packCount() < PACKS_LISTED_AT_ONCE
+                ? usual
+                : Comparators.max(usual, Duration.ofMillis(100L * index().packCount()));
+        return config.eraseWithin().isZero()
+                ? pause
+                : Comparators.min(pause, config.eraseWithin().dividedBy(4));
+    }
+
+    /** Judges by the present state and lineage, because packs may have been added during the listing. */
+    private void findStrays(TierMember.Round round, PackListing listed) throws IOException {
+        Lineage lineage = lineages.read(round);
+        listed.missing.forEach(problems::suspect);
+        hasMoreStrays = false;
+        Map<String, PackId> strays = new HashMap<>(listed.unknown);
+        strays.values().removeIf(id -> index().pack(id).isPresent());
+        List<PackId> foreignPacks =
+                strays.values().stream().filter(lineage::isForeign).toList();
+        strays.values().removeIf(lineage::isForeign);
+        String foreign = "";
+        if (!foreignPacks.isEmpty()) {
+            lineages.confirmLeadership(round);
+            foreign =
+                    Pack.prefix(round.history()) + Collections.max(foreignPacks).fileName();
+            LOG.warn("archive: packs={} last={}: keeping packs of unknown origin", foreignPacks.size(), foreign);
+        }
+        problems.foreignPack(foreignPacks.size() > TOLERATED_PACKS ? foreign : "");
+        straySinceMs.keySet().retainAll(strays.keySet());
         if (problems.sharing().isPresent()) {
             return;
         }
-        if (listing.strays.isEmpty()) {
-            lineages.deleteOldLinks(round, listing.lineage);
+        if (strays.isEmpty()) {
+            lineages.deleteOldLinks(round, lineage);
         } else if (index().packCount() == 0) {
             lineages.update(round); // bars their ids, which happens by itself in a cluster that has packs
         }
-        for (var stray : listing.strays.entrySet()) {
+        for (var stray : strays.entrySet()) {
             PackId id = stray.getValue();
             // A standby that takes over may have a command that was never committed, and needs time to copy its pack.
-            if (!listing.lineage.isOwn(id)) {
+            if (!lineage.isOwn(id)) {
                 queue(stray.getKey(), "an operator has given up the copy of this cluster that wrote it");
             } else if (hasWaited(
                             round,
                             straySinceMs,
                             stray.getKey(),
-                            listing.lineage.linksAfter(id).findFirst())
+                            lineage.linksAfter(id).findFirst())
                     && index().mayDelete(id)) {
                 queue(stray.getKey(), "a leader of this cluster has left it behind, and its id is barred");
             }
         }
+        hasMoreStrays = listed.hasMoreStrays() && deletable.size() > MAX_QUEUED / 2;
     }
 
     private void queue(String fileName, String reason) {
@@ -192,54 +251,5 @@ final class PackSweeper {
 
     private ArchiveIndex index() {
         return member.index().archive();
-    }
-
-    /** How the packs in the store differ from those in the state. */
-    private final class Listing {
-        final Lineage lineage;
-
-        /** The objects of this cluster and of abandoned copies that the state does not have. */
-        final Map<String, PackId> strays = new HashMap<>();
-
-        final Map<PackId, PackId> lastForeignByRun = new HashMap<>();
-        long foreignPacks;
-        private final List<Pack> needed;
-        private final BitSet found = new BitSet();
-
-        Listing(TierMember.Round round) throws IOException {
-            lineage = lineages.read(round);
-            needed = index().neededPacks().stream()
-                    .filter(pack -> pack.history().equals(round.history()))
-                    .toList();
-            store.list(
-                    Pack.prefix(round.history()),
-                    name -> PackId.parse(name.replaceFirst("\\.\\d+\\.tmp$", ""))
-                            .ifPresent(id -> add(name, id)));
-        }
-
-        private void add(String name, PackId id) {
-            Optional<PackUsage> known = index().pack(id);
-            if (known.isPresent()) {
-                int at = Collections.binarySearch(needed, known.get().pack(), Comparator.comparing(Pack::id));
-                if (at >= 0) {
-                    found.set(at);
-                }
-            } else if (!lineage.isOwn(id) && !lineage.isAbandoned(id)) {
-                foreignPacks++;
-                addForeign(id);
-            } else if (strays.size() < MAX_QUEUED) {
-                strays.put(name, id);
-            }
-        }
-
-        void addForeign(PackId id) {
-            lastForeignByRun.merge(Lineage.runOf(id), id, (one, other) -> one.compareTo(other) > 0 ? one : other);
-        }
-
-        Stream<Pack> missing() {
-            return IntStream.range(0, needed.size())
-                    .filter(at -> !found.get(at))
-                    .mapToObj(needed::get);
-        }
     }
 }

@@ -45,15 +45,17 @@ final class TierLeader {
             TierConfig config,
             int entryBytes) {
         var lineages = new LineageWriter(member, store, problems, config);
-        var publisher = new PackPublisher(member, store, lineages, entryBytes);
+        var publisher = new PackPublisher(member, store, lineages, entryBytes, config.uploads());
+        var pager = new ExtentPager(member, config, entryBytes);
         this.sweeper = new PackSweeper(member, store, lineages, problems, config);
-        this.rewriter = new PackRewriter(member, store, publisher, problems, config);
+        this.rewriter = new PackRewriter(member, store, publisher, pager, problems, config);
         this.problems = problems;
         this.interval = config.interval();
         this.archiver = new Archiver(member, store, publisher, config);
         this.archiving = new Task("archive records", archiver::step);
         this.others = List.of(
                 new Task("write the lineage", lineages::step),
+                new Task("keep the pages of extents", pager::step),
                 new Task("delete unused packs", sweeper::step),
                 new Task("rewrite packs", rewriter::step),
                 new Task("apply retention", new ArchiveRetention(member, reader, config)::step));

@@ -2,6 +2,7 @@ package io.walnut.node.tier;
 
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.ExtentReader;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -23,6 +24,13 @@ interface TierMember {
 
     /** Returns whether a disk of the cluster is nearly full. */
     boolean isShortOfSpace();
+
+    /** Returns whether records are refused for lack of disk space. */
+    boolean isFull();
+
+    default ExtentReader extents() {
+        return new ExtentReader(index(), this::readCommand);
+    }
 
     /** Returns the voters if the store is a directory, which they might not share, and otherwise none. */
     List<String> votersInDirectory();

@@ -88,7 +88,12 @@ public final class TieredStorage implements AutoCloseable {
         work.ifPresent(tasks -> new PeriodicTask("archive records", () -> lead(member, tasks))
                 .repeat(environment, threads, interval, () -> pause));
         store.ifPresent(packs -> {
-            var scrubber = new PackScrubber(index, packs, problems, config.tier());
+            var scrubber = new PackScrubber(
+                    member::extents,
+                    packs,
+                    problems,
+                    config.tier(),
+                    Optional.of(config.dataDir().resolve("scrubbed-packs")));
             admin = work.map(tasks -> new ArchiveAdmin(member, problems, scrubber, tasks));
             damagedPacks.load();
             if (member.usesDirectory()) {
@@ -112,7 +117,10 @@ public final class TieredStorage implements AutoCloseable {
         metrics.gauge(Metric.WALNUT_TIER_SIZE_BYTES, () -> index.get().packBytes());
         metrics.gauge(
                 Metric.WALNUT_TIER_INHERITED_PACKS,
-                () -> PackRewriter.inherited(index.get(), group.historyInLog()).count());
+                () -> index.get().neededByHistory().entrySet().stream()
+                        .filter(folder -> !folder.getKey().equals(group.historyInLog()))
+                        .mapToLong(folder -> folder.getValue().count())
+                        .sum());
         metrics.gauge(
                 Metric.WALNUT_TIER_BACKLOG_BYTES,
                 () -> work.filter(_ -> group.isReadyLeader())
@@ -228,7 +236,7 @@ public final class TieredStorage implements AutoCloseable {
     private void logInherited(ArchiveIndex index, String own) {
         String oldest = own.isEmpty()
                 ? inherited
-                : PackRewriter.inherited(index, own)
+                : PackRewriter.inherited(index, own, PackId.NONE)
                         .findFirst()
                         .map(Pack::history)
                         .orElse("");

@@ -27,6 +27,7 @@ import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -81,7 +82,7 @@ class TierLeaderTest {
                 own.archiveAll();
             }
             Extents extents = large.index.archive().extents(log);
-            assertThat(extents.list()).hasSizeLessThan(9);
+            assertThat(extents.inHeap()).hasSizeLessThan(9);
             assertThat(own.packs.uploadedBytes.sum()).isLessThan(12 * extents.bytes());
             own.settle();
             large.assertSettled();
@@ -220,7 +221,8 @@ class TierLeaderTest {
         sim.append(100, a);
         leader.archiveAll();
         Pack pack = archive.neededPacks().getFirst();
-        var scrubber = new PackScrubber(() -> archive, leader.packs, leader.problems, TierSimulation.SMALL);
+        var scrubber = new PackScrubber(
+                leader::extents, leader.packs, leader.problems, TierSimulation.SMALL, Optional.empty());
         sim.objects.computeIfPresent(pack.name(), (_, bytes) -> SteppedStore.flipped(bytes));
         for (int second = 0; second < 10; second++) {
             scrubber.step(second * 1_000L, true);

@@ -12,6 +12,7 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.RecordTimes;
@@ -29,6 +30,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
@@ -85,10 +87,10 @@ final class TierSimulation implements AutoCloseable {
     }
 
     static TierConfig config(int packBytes, int blockBytes) {
-        return config(packBytes, blockBytes, Duration.ZERO);
+        return config(packBytes, blockBytes, Duration.ZERO, 1, 100_000);
     }
 
-    static TierConfig config(int packBytes, int blockBytes, Duration eraseWithin) {
+    static TierConfig config(int packBytes, int blockBytes, Duration eraseWithin, int uploads, int heapExtents) {
         return new TierConfig(
                 Duration.ofMillis(100),
                 packBytes,
@@ -100,7 +102,9 @@ final class TierSimulation implements AutoCloseable {
                 1 << 20,
                 Duration.ofHours(1),
                 true,
-                eraseWithin);
+                eraseWithin,
+                uploads,
+                heapExtents);
     }
 
     Result apply(Command command) {
@@ -207,7 +211,8 @@ final class TierSimulation implements AutoCloseable {
 
     void assertReadable() throws IOException {
         try (var reader = new ArchiveReader(new SteppedStore(objects), Environment.system())) {
-            for (long logId : model.ids()) {
+            for (long logId :
+                    model.list("", "", 1_000).stream().map(LogInfo::id).toList()) {
                 assertThat(readAll(pages(reader), logId)).isEqualTo(readAll(modelPages(), logId));
             }
         }
@@ -216,7 +221,7 @@ final class TierSimulation implements AutoCloseable {
     /** Everything is archived, and the store has nothing but live bytes. */
     void assertSettled() throws IOException {
         assertReadable();
-        assertThat(wal).isEmpty();
+        index.eachBatch(0, Long.MAX_VALUE, (log, _) -> assertThat(log.name()).isEqualTo(LogName.ARCHIVE_PAGES));
         assertThat(index.archive().packsWithDeadBytes()).isEmpty();
         assertThat(objects.keySet())
                 .containsExactlyElementsOf(
@@ -233,7 +238,7 @@ final class TierSimulation implements AutoCloseable {
         final TierProblems problems = new TierProblems();
         final PackStore packs = new PackStore(store, problems, Environment.system());
         private final long term = ++terms;
-        final PackScrubber scrubber = new PackScrubber(index::archive, packs, problems, config);
+        final PackScrubber scrubber = new PackScrubber(this::extents, packs, problems, config, Optional.empty());
         final TierLeader work = new TierLeader(
                 this, packs, reader(store, config.cacheBytes(), config.readTimeout()), problems, config, 1 << 20);
 
@@ -300,6 +305,11 @@ final class TierSimulation implements AutoCloseable {
         @Override
         public List<String> votersInDirectory() {
             return voters;
+        }
+
+        @Override
+        public boolean isFull() {
+            return false;
         }
 
         @Override

@@ -13,6 +13,9 @@ public final class LogName {
     /** The log that holds the idempotency keys. This is not a valid name, so no client can refer to it. */
     public static final String IDEMPOTENCY_KEYS = "$idempotency-keys";
 
+    /** The internal log that holds pages of extents. */
+    public static final String ARCHIVE_PAGES = "$archive-pages";
+
     private LogName() {}
 
     /** Returns a description of what is wrong with the name, or empty if it is valid. */
@@ -55,5 +58,10 @@ public final class LogName {
         StringBuilder shown = new StringBuilder();
         name.chars().limit(SHOWN).forEach(c -> shown.append(c >= ' ' && c < 127 ? (char) c : '?'));
         return name.length() > SHOWN ? shown + "..." : shown.toString();
+    }
+
+    /** Returns whether this is the name of a log that the state has created, and that no client can name. */
+    public static boolean isInternal(String name) {
+        return name.equals(IDEMPOTENCY_KEYS) || name.equals(ARCHIVE_PAGES);
     }
 }

@@ -67,6 +67,12 @@ public final class StateVersion {
     /** Segments may have reduced entries, and segments and packs may have batches without their dead records. */
     public static final int REDUCED_ENTRIES = 4;
 
+    /** Extents may be in pages instead of the heap. */
+    public static final int ARCHIVE_PAGES = 4;
+
+    /** Backups store packs whole. Until then, release 0.3.0 must be able to use the location after a rollback. */
+    public static final int WHOLE_PACKS = 4;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0");
 

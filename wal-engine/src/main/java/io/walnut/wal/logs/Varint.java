@@ -14,7 +14,7 @@ public final class Varint {
     }
 
     /** Maps 0, -1, 1, -2, ... to 0, 1, 2, 3, ..., so that small negative values are short, too. */
-    static long zigzag(long value) {
+    public static long zigzag(long value) {
         return (value << 1) ^ (value >> 63);
     }
 

@@ -1,14 +1,18 @@
 package io.walnut.simulation.cluster;
 
 import com.google.protobuf.ByteString;
+import io.walnut.node.raft.clean.LiveBatches;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
+import io.walnut.wal.LsnRange;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;

@@ -17,6 +17,7 @@ import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.command.ReducedEntry;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;

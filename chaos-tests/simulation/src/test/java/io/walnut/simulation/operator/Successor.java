@@ -22,6 +22,7 @@ import io.walnut.wal.Wal;
 import io.walnut.wal.WalGapException;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.command.ReducedEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -120,10 +121,11 @@ public final class Successor {
         for (long lsn = 0; lsn <= snapshot.index(); lsn++) {
             // The member's own entries count, because a restore replaces those that name a pack which no backup has.
             ScriptedGroup.Committed entry = old.entry(Math.min(lsn, index));
+            ByteBuffer own = commands.get(lsn);
             past.add(new ScriptedGroup.Committed(
                     entry.term(),
                     entry.timeMs(),
-                    commands.getOrDefault(lsn, lsn <= index ? entry.command() : null),
+                    own != null && !ReducedEntry.isIn(own) ? own : lsn <= index ? entry.command() : null,
                     null));
         }
         ScriptedGroup next = old.fork(nextId(scene).toString(), past);

@@ -4,6 +4,7 @@ import com.google.common.hash.Hashing;
 import io.walnut.node.objects.CorruptObjectException;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.snapshot.Parallel;
+import io.walnut.wal.logs.archive.PackIds;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -16,7 +17,9 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *   backups/ID       a {@link Backup}; written after its blocks, and deleted before them
  *   blocks/SHA256    up to 4 MiB of a file
+ *   archived/FILE    see {@link PackObjects}
  *   locks/           see {@link ArchiveLock}
  *   keys/            see {@link ArchiveEncryption}
  * </pre>
@@ -86,7 +90,7 @@ record Archive(ObjectStore location, InstantSource clock) implements AutoCloseab
         return bytes;
     }
 
-    private Optional<byte[]> get(String name) throws IOException {
+    Optional<byte[]> get(String name) throws IOException {
         try {
             return location.get(name);
         } catch (CorruptObjectException e) {
@@ -112,8 +116,9 @@ record Archive(ObjectStore location, InstantSource clock) implements AutoCloseab
      * Returns what is wrong with a backup, if anything.
      *
      * @param good blocks that need not be read again; a thread-safe set, to which this adds
+     * @param goodPacks the same for packs
      */
-    Optional<String> verify(BackupId id, Set<String> good) throws IOException, InterruptedException {
+    Optional<String> verify(BackupId id, Set<String> good, PackIds goodPacks) throws IOException, InterruptedException {
         try {
             var _ = Parallel.map(
                     read(id).blocks().stream()
@@ -123,6 +128,11 @@ record Archive(ObjectStore location, InstantSource clock) implements AutoCloseab
                         byte[] _ = block(hash);
                         return good.add(hash);
                     });
+            var packs = new PackObjects(this);
+            PackTransfers.forEach(packs.of(read(id)).filter(pack -> !goodPacks.contains(pack.id())), pack -> {
+                byte[] _ = packs.read(pack);
+                goodPacks.add(pack.id());
+            });
             return Optional.empty();
         } catch (DamagedBackupException e) {
             return Optional.of(String.valueOf(e.getMessage()));
@@ -146,6 +156,7 @@ record Archive(ObjectStore location, InstantSource clock) implements AutoCloseab
                     .toList();
             kept.removeAll(removed);
             List<String> unused = unusedBy(kept);
+            Supplier<Stream<String>> unusedPacks = new PackObjects(this).unusedBy(kept, lock);
             if (!dryRun) {
                 if (!removed.isEmpty()) {
                     requireReplaces(complete.getLast(), removed, lock);
@@ -159,20 +170,32 @@ record Archive(ObjectStore location, InstantSource clock) implements AutoCloseab
                     location.delete(BLOCKS + "/" + name);
                     return name;
                 });
+                PackTransfers.forEach(unusedPacks.get(), _ -> 0, name -> {
+                    lock.keep();
+                    location.delete(name);
+                });
             }
-            return new Pruned(removed, kept.size(), unused.size());
+            return new Pruned(
+                    removed,
+                    kept.size(),
+                    unused.size() + (int) unusedPacks.get().count());
         }
     }
 
-    /** Verifies a backup, except the blocks that it shares with all the removed ones: damage there would make those useless too. */
+    /** Verifies a backup, except the blocks and packs that it shares with all the removed ones: damage there would make those useless too. */
     private void requireReplaces(BackupId newest, List<BackupId> removed, ArchiveLock lock)
             throws IOException, InterruptedException {
         List<String> blocks = read(newest).blocks();
         Set<String> shared = new HashSet<>(blocks);
+        var packs = new PackObjects(this);
+        List<PackIds> earlier = new ArrayList<>();
         for (BackupId id : removed) {
             lock.keep();
             try {
                 shared.retainAll(Set.copyOf(read(id).blocks()));
+                var ids = new PackIds();
+                packs.of(read(id)).forEach(pack -> ids.add(pack.id()));
+                earlier.add(ids);
             } catch (DamagedBackupException e) {
                 // This one is useless already.
             }
@@ -181,6 +204,12 @@ record Archive(ObjectStore location, InstantSource clock) implements AutoCloseab
                 blocks.stream().filter(hash -> !shared.contains(hash)).toList(), hash -> {
                     lock.keep();
                     return block(hash).length;
+                });
+        PackTransfers.forEach(
+                packs.of(read(newest)).filter(pack -> !earlier.stream().allMatch(ids -> ids.contains(pack.id()))),
+                pack -> {
+                    lock.keep();
+                    byte[] _ = packs.read(pack);
                 });
     }
 

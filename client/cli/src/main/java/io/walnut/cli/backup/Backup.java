@@ -17,17 +17,19 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Describes one backup. Stored as the line {@code walnut-backup VERSION SHA256} and the JSON that the hash covers.
  *
- * <p>{@code VERSION} is 2 if the backup contains index files or packs, and 1 otherwise. A program refuses a version that it does not know. The
+ * <p>{@code VERSION} is 3 if the backup has {@link PackObjects}, 2 if it has index files or other packs,
+ * and 1 otherwise. A program refuses a version that it does not know. The
  * fields of the JSON are the components of this record. The copies of index files are not backed up; a restored node writes them again.
  *
  * @param history tells clusters with the same id apart; empty if the cluster has none yet
  * @param completeMs it has all that was acknowledged before this time
  * @param files the image, the segments in order, and the index files
- * @param packs the archived records, oldest first
+ * @param packs the packs that are stored in blocks, oldest first
  */
 record Backup(
         String id,
@@ -38,8 +40,10 @@ record Backup(
         List<Stored> files,
 
         @JsonInclude(JsonInclude.Include.NON_EMPTY) @JsonSetter(nulls = Nulls.AS_EMPTY)
-        List<StoredPack> packs) {
-    private static final int VERSION = 2;
+        List<StoredPack> packs,
+
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable WholePacks wholePacks) {
+    private static final int VERSION = 3;
     private static final int MAX_JSON_BYTES = ObjectStore.MAX_BYTES - (2 << 20); // leaves room for encryption
     private static final Pattern FORM = Pattern.compile("(?s)walnut-backup ([1-9]\\d{0,8}) (\\S*)\n(.*)");
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -55,6 +59,13 @@ record Backup(
             blocks = checkBlocks(blocks, file.name());
         }
     }
+
+    /**
+     * The {@link PackObjects}: all packs of the image, except those in blocks.
+     *
+     * @param absent the file names of the packs that the cluster had lost or deleted
+     */
+    record WholePacks(long bytes, List<String> absent) {}
 
     /** One pack. All its blocks but the last one are full. */
     record StoredPack(long term, long number, int bytes, int crc32c, List<String> blocks) {
@@ -104,7 +115,8 @@ record Backup(
 
     long bytes() {
         return files.stream().mapToLong(stored -> stored.file.bytes()).sum()
-                + packs.stream().mapToLong(StoredPack::bytes).sum();
+                + packs.stream().mapToLong(StoredPack::bytes).sum()
+                + (wholePacks == null ? 0 : wholePacks.bytes);
     }
 
     List<String> blocks() {
@@ -121,7 +133,8 @@ record Backup(
                     + MAX_JSON_BYTES + " can be read; the cluster is too large for 'walnut backup'");
         }
         // Older programs can read version 1.
-        int version = packs.isEmpty() && files.stream().noneMatch(Backup::isIndexFile) ? 1 : VERSION;
+        int version =
+                wholePacks != null ? VERSION : packs.isEmpty() && files.stream().noneMatch(Backup::isIndexFile) ? 1 : 2;
         return ("walnut-backup " + version + " " + Archive.hash(json.getBytes(UTF_8)) + "\n" + json).getBytes(UTF_8);
     }
 

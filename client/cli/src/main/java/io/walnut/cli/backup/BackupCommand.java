@@ -6,13 +6,18 @@ import io.walnut.cli.options.UsageErrors;
 import io.walnut.cli.output.ExitCode;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.Walnut;
+import io.walnut.node.grpc.admin.RemoteSnapshot;
+import io.walnut.node.objects.DirectoryObjectStore;
 import io.walnut.node.objects.ObjectLock;
 import io.walnut.text.Printable;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackIds;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -58,6 +63,16 @@ public final class BackupCommand implements Runnable {
     @Override
     public void run() {
         throw UsageErrors.commandMissing(spec);
+    }
+
+    /** Backs up one node into a directory, with the defaults of {@code backup create}. */
+    public static void createIn(Path directory, Walnut walnut, String address)
+            throws IOException, InterruptedException {
+        try (var archive = new Archive(new DirectoryObjectStore(directory), InstantSource.system());
+                var run = new BackupRun(archive, false);
+                var snapshot = new RemoteSnapshot(walnut.admin(), address, false)) {
+            var _ = run.store(snapshot, List.of());
+        }
     }
 
     abstract static class OnArchive implements Callable<Integer> {
@@ -220,10 +235,11 @@ public final class BackupCommand implements Runnable {
         int run(Archive archive, Terminal terminal) throws IOException, InterruptedException {
             List<Map<String, @Nullable Object>> rows = new ArrayList<>();
             Set<String> good = ConcurrentHashMap.newKeySet();
+            var goodPacks = new PackIds();
             int code = ExitCode.OK;
             List<BackupId> ids = archive.find(backup);
             for (BackupId id : ids) {
-                Optional<String> problem = archive.verify(id, good);
+                Optional<String> problem = archive.verify(id, good, goodPacks);
                 Map<String, @Nullable Object> row = new LinkedHashMap<>();
                 row.put("id", id.toString());
                 row.put("state", problem.isPresent() ? "damaged" : id.complete() ? "ok" : "incomplete");

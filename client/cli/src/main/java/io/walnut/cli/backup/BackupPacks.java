@@ -6,6 +6,8 @@ import io.walnut.node.objects.MissingObjectException;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.snapshot.Parallel;
 import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.archive.PackIds;
 import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -30,6 +32,7 @@ final class BackupPacks implements ObjectStore {
             .maximumSize(CACHED_BLOCKS)
             .build();
 
+    private @Nullable PackIds whole; // guarded by this
     private boolean searchedAll; // guarded by this, as is byFileName
 
     /** @param backups where to look first. The others are read only when these lack a pack */
@@ -55,7 +58,17 @@ final class BackupPacks implements ObjectStore {
         return byFileName.get(fileName);
     }
 
+    private synchronized boolean isWhole(String fileName) throws IOException {
+        if (whole == null) {
+            whole = new PackObjects(archive).list();
+        }
+        return PackId.parse(fileName).filter(whole::contains).isPresent();
+    }
+
     boolean has(Pack pack) throws IOException {
+        if (isWhole(pack.id().fileName())) {
+            return true;
+        }
         Backup.StoredPack stored = find(pack.id().fileName());
         return stored != null && stored.matches(pack);
     }
@@ -83,6 +96,9 @@ final class BackupPacks implements ObjectStore {
 
     /** Reads and verifies a whole pack that some backup {@link #has}. */
     byte[] read(Pack pack) throws IOException, InterruptedException {
+        if (isWhole(pack.id().fileName())) {
+            return new PackObjects(archive).read(pack);
+        }
         List<String> hashes = Objects.requireNonNull(find(pack.id().fileName())).blocks();
         byte[] bytes = new byte[pack.bytes()];
         var _ = Parallel.map(
@@ -93,12 +109,16 @@ final class BackupPacks implements ObjectStore {
 
     /** Returns whether some backup has a pack of this name. */
     boolean hasFile(String fileName) throws IOException {
-        return find(fileName) != null;
+        return isWhole(fileName) || find(fileName) != null;
     }
 
     @Override
     public byte[] get(String name, long offset, int length) throws IOException {
-        Backup.StoredPack pack = find(name.substring(name.lastIndexOf('/') + 1));
+        String fileName = name.substring(name.lastIndexOf('/') + 1);
+        if (isWhole(fileName)) {
+            return archive.location().get(PackObjects.FOLDER + "/" + fileName, offset, length);
+        }
+        Backup.StoredPack pack = find(fileName);
         if (pack == null) {
             throw new MissingObjectException(this, name);
         }
@@ -123,8 +143,9 @@ final class BackupPacks implements ObjectStore {
     }
 
     @Override
-    public synchronized void list(String folder, Consumer<String> names) {
+    public synchronized void list(String folder, Consumer<String> names) throws IOException {
         byFileName.keySet().forEach(names);
+        archive.location().list(PackObjects.FOLDER, names);
     }
 
     @Override

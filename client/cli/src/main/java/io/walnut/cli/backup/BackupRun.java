@@ -10,8 +10,10 @@ import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.archive.PackIds;
 import io.walnut.wal.logs.archive.PackUsage;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -22,12 +24,13 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Semaphore;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -36,15 +39,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Makes one backup. A file that no recent backup has is copied to a temporary directory, verified there, and then stored.
  *
- * <p>An interrupted run leaves no backup. The blocks that it has stored are reused by the next backup, or removed by a prune once the
+ * <p>An interrupted run leaves no backup. The blocks and packs that it has stored are reused by the next backup, or removed by a prune once the
  * location has a complete backup.
  */
 final class BackupRun implements AutoCloseable {
     /** How many backups are searched for known files. */
     private static final int RECENT = 8;
-
-    /** Limits the packs that are in the heap at the same time. */
-    private static final int PACK_MEMORY_BYTES = 128 << 20;
 
     private final Archive archive;
     private final ArchiveLock lock;
@@ -52,7 +52,7 @@ final class BackupRun implements AutoCloseable {
     private final Queue<Pack> lostPacks = new ConcurrentLinkedQueue<>();
     private final Map<String, Backup.Stored> byStamp = new HashMap<>();
     private final Map<PackId, Backup.StoredPack> knownPacks = new ConcurrentHashMap<>();
-    private final Semaphore packMemory = new Semaphore(PACK_MEMORY_BYTES, true);
+    private final PackIds wholePacks;
     private final Set<String> blocks = ConcurrentHashMap.newKeySet();
     private final AtomicLong copiedBytes = new AtomicLong();
     private @Nullable Backup last;
@@ -64,6 +64,7 @@ final class BackupRun implements AutoCloseable {
         this.earlierPacks = new BackupPacks(archive, List.of());
         this.lock = new ArchiveLock(archive.location(), ArchiveLock.CREATE, archive.clock());
         try {
+            this.wholePacks = full ? new PackIds() : new PackObjects(archive).list();
             if (!full) {
                 blocks.addAll(archive.location().list(Archive.BLOCKS));
             }
@@ -136,10 +137,12 @@ final class BackupRun implements AutoCloseable {
                     .containsAll(image.indexFiles())) {
                 throw new WalCorruptException("the snapshot at index " + image.index() + " lacks an index file");
             }
-            List<Backup.StoredPack> packs =
-                    Parallel.map(SnapshotImage.packs(imageFile), usage -> store(snapshot, usage, others)).stream()
-                            .flatMap(Optional::stream)
-                            .toList();
+            var packs = new StoredPacks(
+                    snapshot, others, SnapshotImage.stateVersion(imageFile) >= StateVersion.WHOLE_PACKS);
+            PackTransfers.forEach(
+                    SnapshotImage.packs(imageFile).stream().filter(usage -> !packs.addIfStored(usage.pack())),
+                    usage -> usage.pack().bytes(),
+                    packs::copy);
             Backup backup = new Backup(
                     new BackupId(snapshot.time(), snapshot.index(), lostPacks.isEmpty()).toString(),
                     snapshot.cluster(),
@@ -147,7 +150,8 @@ final class BackupRun implements AutoCloseable {
                     snapshot.node(),
                     snapshot.completeMs(),
                     stored,
-                    packs);
+                    List.copyOf(packs.inBlocks.values()),
+                    packs.whole());
             lock.keep();
             archive.location().put(Archive.BACKUPS + "/" + backup.id(), backup.encode());
             return backup;
@@ -168,6 +172,10 @@ final class BackupRun implements AutoCloseable {
                 lock.keep();
                 archive.location().lock(Archive.BLOCKS + "/" + hash, retention);
                 return hash;
+            });
+            PackTransfers.forEach(new PackObjects(archive).of(backup), _ -> 0, pack -> {
+                lock.keep();
+                archive.location().lock(PackObjects.name(pack.id()), retention);
             });
             archive.location().lock(Archive.BACKUPS + "/" + backup.id(), retention);
         } catch (IOException e) {
@@ -209,44 +217,81 @@ final class BackupRun implements AutoCloseable {
         return new Backup.Stored(file, range.from(), range.to(), hashes);
     }
 
-    /** An unused pack is stored if it can be read, because a restore to an earlier point may need it. */
-    private Optional<Backup.StoredPack> store(BackupSource snapshot, PackUsage usage, List<String> others)
-            throws IOException, InterruptedException {
-        Pack pack = usage.pack();
-        Backup.StoredPack known = knownPacks.get(pack.id());
-        if (known != null && known.matches(pack)) {
-            return Optional.of(known);
+    /** The packs of one snapshot. Thread-safe. */
+    private final class StoredPacks {
+        private final BackupSource snapshot;
+        private final List<String> others;
+        private final boolean storesWhole;
+        private final NavigableMap<PackId, Backup.StoredPack> inBlocks = new ConcurrentSkipListMap<>();
+        private final Queue<String> absent = new ConcurrentLinkedQueue<>();
+        private final AtomicLong wholeBytes = new AtomicLong();
+
+        StoredPacks(BackupSource snapshot, List<String> others, boolean storesWhole) {
+            this.snapshot = snapshot;
+            this.others = others;
+            this.storesWhole = storesWhole;
         }
-        int memory = Math.min(pack.bytes(), PACK_MEMORY_BYTES);
-        packMemory.acquire(memory);
-        try {
-            Optional<byte[]> content = snapshot.downloadIfIntact(pack, others);
-            if (content.isEmpty()) {
-                content = earlierPacks.readIfIntact(pack);
+
+        /** Adds a pack to the backup if the location has it, and returns whether it does. */
+        boolean addIfStored(Pack pack) {
+            if (wholePacks.contains(pack.id())) {
+                wholeBytes.addAndGet(pack.bytes());
+                return true;
             }
-            if (content.isEmpty()) {
+            Backup.StoredPack known = knownPacks.get(pack.id());
+            if (known != null && known.matches(pack)) {
+                inBlocks.put(pack.id(), known);
+                return true;
+            }
+            return false;
+        }
+
+        /** An unused pack is stored if it can be read, because a restore to an earlier point may need it. */
+        void copy(PackUsage usage) throws IOException, InterruptedException {
+            Pack pack = usage.pack();
+            byte[] bytes = download(usage).orElse(null);
+            if (bytes == null) {
+                absent.add(pack.id().fileName());
                 if (!usage.isUnused()) {
                     lostPacks.add(pack);
                 }
-                return Optional.empty();
+                return;
             }
-            byte[] bytes = content.get();
             copiedBytes.addAndGet(bytes.length);
-            Backup.StoredPack stored = new Backup.StoredPack(
-                    pack.id().term(),
-                    pack.id().number(),
-                    pack.bytes(),
-                    pack.crc32c(),
-                    storeBlocks(new ByteArrayInputStream(bytes), bytes.length));
-            knownPacks.put(pack.id(), stored);
-            return Optional.of(stored);
-        } catch (RemoteSnapshot.PackReleasedException e) {
-            if (usage.isUnused()) {
-                return Optional.empty();
+            if (storesWhole) {
+                lock.keep();
+                archive.location().put(PackObjects.name(pack.id()), bytes);
+                wholePacks.add(pack.id());
+            } else {
+                knownPacks.put(
+                        pack.id(),
+                        new Backup.StoredPack(
+                                pack.id().term(),
+                                pack.id().number(),
+                                pack.bytes(),
+                                pack.crc32c(),
+                                storeBlocks(new ByteArrayInputStream(bytes), bytes.length)));
             }
-            throw e;
-        } finally {
-            packMemory.release(memory);
+            boolean _ = addIfStored(pack);
+        }
+
+        private Optional<byte[]> download(PackUsage usage) throws IOException, InterruptedException {
+            try {
+                Optional<byte[]> content = snapshot.downloadIfIntact(usage.pack(), others);
+                return content.isPresent() ? content : earlierPacks.readIfIntact(usage.pack());
+            } catch (RemoteSnapshot.PackReleasedException e) {
+                if (usage.isUnused()) {
+                    return Optional.empty();
+                }
+                throw e;
+            }
+        }
+
+        Backup.@Nullable WholePacks whole() {
+            return wholeBytes.get() == 0
+                    ? null
+                    : new Backup.WholePacks(
+                            wholeBytes.get(), absent.stream().sorted().toList());
         }
     }
 

@@ -2,7 +2,9 @@ package io.walnut.cli.backup;
 
 import com.google.common.base.Throwables;
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.objects.CorruptObjectException;
 import io.walnut.node.objects.MissingObjectException;
+import io.walnut.node.pack.DamagedPackException;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.EntryBytes;
@@ -161,7 +163,11 @@ final class BackupState implements AutoCloseable {
                                     || cause instanceof BackupEntries.MissingEntryException)) {
                 message += ". To go on without these records, add --skip-to " + unreadable.endOffset;
             }
-            throw Throwables.getCausalChain(e).stream().anyMatch(DamagedBackupException.class::isInstance)
+            throw Throwables.getCausalChain(e).stream()
+                            .anyMatch(cause -> cause instanceof DamagedBackupException
+                                    || cause instanceof DamagedPackException
+                                    || cause instanceof CorruptObjectException
+                                    || cause instanceof MissingObjectException)
                     ? new DamagedBackupException(message)
                     : new IOException(message, e);
         }

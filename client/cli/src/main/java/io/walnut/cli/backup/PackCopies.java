@@ -9,27 +9,30 @@ import io.walnut.node.raft.bootstrap.RestoredMember;
 import io.walnut.node.task.CriticalSection;
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.archive.PackIds;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashSet;
+import java.util.Collection;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Gives a restored or cloned cluster its own copies of packs. They go into the folder of its new history id, so the new cluster and its
  * source never touch each other's objects, even in the same location. Closing deletes the copies unless {@link #keep} was called. A later
- * attempt with the same id verifies the copies that it finds, and does not write them again.
+ * attempt with the same id keeps the copies that it finds.
  */
 public final class PackCopies implements AutoCloseable {
     private static final int VERIFY_BYTES = 4 << 20;
 
-    /** Returns the verified content of a pack. */
+    /** Returns the verified content of a pack. Called from several threads. */
     @FunctionalInterface
     public interface PackSource {
         byte[] read(Pack pack) throws IOException, InterruptedException;
@@ -38,10 +41,12 @@ public final class PackCopies implements AutoCloseable {
     private final Optional<ObjectStoreConfig> location;
     private final String history;
     private final PrintWriter err;
-    private final List<String> written = new ArrayList<>();
+    private final PackIds written = new PackIds();
+    private final PackIds needed = new PackIds();
 
-    /** The file names that an earlier attempt has left, and that this one has not needed so far. */
-    private final Set<String> found = new HashSet<>();
+    // What an earlier attempt has left.
+    private final PackIds found = new PackIds();
+    private final List<String> unfinished = new ArrayList<>();
 
     private boolean kept;
     private @Nullable ObjectStore store;
@@ -53,7 +58,7 @@ public final class PackCopies implements AutoCloseable {
     }
 
     /** Copies all packs that the new cluster needs. Durable on return. May be called once. */
-    public void copy(List<Pack> packs, PackSource source) throws IOException, InterruptedException {
+    public void copy(Collection<Pack> packs, PackSource source) throws IOException, InterruptedException {
         if (packs.isEmpty()) {
             return;
         }
@@ -70,21 +75,32 @@ public final class PackCopies implements AutoCloseable {
                     "walnut: the copies are plaintext; to encrypt them, start again with --set tier.encryption.key-file=FILE");
         }
         err.flush();
-        target.list(Pack.prefix(history).replaceFirst("/$", ""), found::add);
-        for (Pack pack : packs) {
-            if (found.remove(pack.id().fileName()) && isIntact(target, pack.ownedBy(history))) {
-                continue;
+        target.list(
+                Pack.prefix(history).replaceFirst("/$", ""),
+                name -> PackId.parse(name).ifPresentOrElse(found::add, () -> unfinished.add(name)));
+        // The earlier attempt has read back all its copies, except perhaps those of its last group.
+        PackId unverified = found.stream()
+                .skip(Math.max(0, found.stream().count() - PackTransfers.GROUP))
+                .findFirst()
+                .orElse(PackId.NONE);
+        PackTransfers.forEach(packs.stream(), pack -> {
+            Pack copy = pack.ownedBy(history);
+            needed.add(pack.id());
+            if (!found.contains(pack.id()) || !isIntact(target, copy, pack.id().compareTo(unverified) < 0)) {
+                byte[] content = source.read(pack);
+                written.add(pack.id());
+                target.put(copy.name(), content);
+                verify(target, copy.name(), content);
             }
-            byte[] content = source.read(pack);
-            written.add(pack.ownedBy(history).name());
-            target.put(written.getLast(), content);
-            verify(target, written.getLast(), content);
-        }
+        });
     }
 
-    private static boolean isIntact(ObjectStore target, Pack copy) throws IOException {
+    /** The last byte of a verified copy shows that it still has its length, and that the key fits. */
+    private static boolean isIntact(ObjectStore target, Pack copy, boolean verified) throws IOException {
         try {
-            return target.get(copy.name()).filter(copy::hasContent).isPresent();
+            return verified
+                    ? target.get(copy.name(), copy.bytes() - 1, 2).length == 1
+                    : target.get(copy.name()).filter(copy::hasContent).isPresent();
         } catch (ThrottledException | InterruptedIOException e) {
             throw e;
         } catch (IOException e) {
@@ -94,7 +110,14 @@ public final class PackCopies implements AutoCloseable {
 
     /** Deletes the unfinished copies of an earlier attempt, and those that it made for another point, if the backups still have them. */
     void deleteSurplus(BackupPacks backups) throws IOException {
-        for (String name : found) {
+        for (Iterator<String> surplus = Stream.concat(
+                                unfinished.stream(),
+                                found.stream()
+                                        .filter(id -> !needed.contains(id))
+                                        .map(PackId::fileName))
+                        .iterator();
+                surplus.hasNext(); ) {
+            String name = surplus.next();
             if (store != null && backups.hasFile(name.replaceFirst("\\.\\d+\\.tmp$", ""))) {
                 store.delete(Pack.prefix(history) + name);
             }
@@ -113,7 +136,7 @@ public final class PackCopies implements AutoCloseable {
 
     /** Returns where this attempt has written copies, if it has. */
     public Optional<String> writtenFolder() {
-        return written.isEmpty() ? Optional.empty() : Optional.of(folder());
+        return written.stream().findAny().map(_ -> folder());
     }
 
     /** To be called before the new cluster can be started, or at once if a later attempt can continue. */
@@ -133,8 +156,8 @@ public final class PackCopies implements AutoCloseable {
         }
         try (target) {
             CriticalSection.run(() -> {
-                for (String name : kept ? List.<String>of() : written) {
-                    target.delete(name);
+                for (Iterator<PackId> ids = written.stream().iterator(); !kept && ids.hasNext(); ) {
+                    target.delete(Pack.prefix(history) + ids.next().fileName());
                 }
             });
         } catch (IOException e) {

@@ -1,5 +1,6 @@
 package io.walnut.cli.backup;
 
+import com.google.common.collect.Collections2;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.bootstrap.RestoredMember;
 import io.walnut.node.raft.snapshot.SnapshotImage;
@@ -8,6 +9,7 @@ import io.walnut.wal.BatchTooLargeException;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackIds;
 import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -69,16 +71,16 @@ public final class Restore implements AutoCloseable {
                     }
                 }
             }
-            List<Pack> present = new ArrayList<>();
+            var present = new PackIds();
             for (Pack pack : member.neededPacks()) {
                 if (packs.has(pack)) {
-                    present.add(pack);
+                    present.add(pack.id());
                 } else if (!allowIncomplete) {
                     throw new DamagedBackupException("backup " + used.getFirst().id() + " lacks " + pack.name()
                             + " (--allow-incomplete restores everything else)");
                 }
             }
-            copies.copy(present, packs::read);
+            copies.copy(Collections2.filter(member.neededPacks(), pack -> present.contains(pack.id())), packs::read);
             copies.deleteSurplus(packs);
             member.adoptPacks();
             member.finish();

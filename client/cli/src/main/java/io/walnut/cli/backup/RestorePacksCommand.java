@@ -1,5 +1,6 @@
 package io.walnut.cli.backup;
 
+import com.google.common.collect.Collections2;
 import io.walnut.cli.config.ConfigCommand;
 import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.output.ExitCode;
@@ -21,6 +22,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -101,14 +103,12 @@ final class RestorePacksCommand extends BackupCommand.OnArchive {
     }
 
     /** The running cluster says which packs it needs, because a backup also has packs that were deleted on purpose. */
-    private List<Pack> chosenPacks(RemoteSnapshot node) throws IOException, InterruptedException {
+    private Collection<Pack> chosenPacks(RemoteSnapshot node) throws IOException, InterruptedException {
         Path image = Files.createTempFile("walnut-backup-", null);
         try {
             node.download(0, image);
-            List<Pack> needed = SnapshotImage.packs(image).stream()
-                    .filter(usage -> !usage.isUnused())
-                    .map(PackUsage::pack)
-                    .toList();
+            Collection<Pack> needed = Collections2.transform(
+                    Collections2.filter(SnapshotImage.packs(image), usage -> !usage.isUnused()), PackUsage::pack);
             return names.isEmpty()
                     ? needed
                     : names.stream().map(name -> named(name, needed)).toList();
@@ -117,7 +117,7 @@ final class RestorePacksCommand extends BackupCommand.OnArchive {
         }
     }
 
-    private Pack named(String name, List<Pack> needed) {
+    private Pack named(String name, Collection<Pack> needed) {
         Optional<PackId> id = PackId.parse(name.substring(name.lastIndexOf('/') + 1));
         return needed.stream()
                 .filter(pack -> id.equals(Optional.of(pack.id())))

@@ -176,7 +176,7 @@ class RestoreTest {
         archive.location()
                 .put(
                         Archive.BACKUPS + "/" + id,
-                        new Backup(id.toString(), "test", "", "n1", 0, files, List.of()).encode());
+                        new Backup(id.toString(), "test", "", "n1", 0, files, List.of(), null).encode());
 
         return archive;
     }

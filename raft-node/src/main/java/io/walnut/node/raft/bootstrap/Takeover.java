@@ -154,7 +154,7 @@ public final class Takeover {
                     standby.groupId(),
                     member.index(),
                     member.logs().timeMs(),
-                    member.logs().size(),
+                    member.logs().namedLogs(),
                     packs.size(),
                     packs.stream().mapToLong(Pack::bytes).sum(),
                     packs.stream()

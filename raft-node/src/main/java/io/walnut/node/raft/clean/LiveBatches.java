@@ -8,8 +8,8 @@ import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.command.BatchReader;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.ReducedEntry;
+import io.walnut.wal.logs.gaps.LiveOffsets;
 import io.walnut.wal.logs.gaps.OffsetRanges;
-import io.walnut.wal.logs.index.LiveOffsets;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -151,10 +151,10 @@ public final class LiveBatches {
                 : Optional.empty();
     }
 
-    /** Returns null if all records of the batch are live. */
+    /** Returns null if the slot has no dead record. */
     private @Nullable AppendItem reduce(AppendItem item, long place) throws IOException {
         if (places.next(place) != place) {
-            return ReducedEntry.REMOVED;
+            return item.logId() == ReducedEntry.REMOVED.logId() ? null : ReducedEntry.REMOVED;
         }
         PartlyLive log = partlyLive.get(item.logId());
         int at = log == null ? -1 : Arrays.binarySearch(log.places, 0, log.size, place);

@@ -1,4 +1,4 @@
-/** Frees the space of dead entries that lie between live ones, and joins small segments. See ADR 31. */
+/** Frees the space of dead records and of padding, and joins small segments. See ADR 46. */
 @NullMarked
 package io.walnut.node.raft.clean;
 

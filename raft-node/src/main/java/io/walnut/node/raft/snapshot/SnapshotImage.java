@@ -160,8 +160,16 @@ public record SnapshotImage(
 
     /** Returns the packs that the state knows. Needs little heap. */
     public static List<PackUsage> packs(Path file) throws IOException {
+        return readLogs(file, ImagePacks::read);
+    }
+
+    public static int stateVersion(Path file) throws IOException {
+        return readLogs(file, ImagePacks::stateVersion);
+    }
+
+    private static <T> T readLogs(Path file, StateReader<T, MalformedException> reader) throws IOException {
         try {
-            return readState(file, ImagePacks::read);
+            return readState(file, reader);
         } catch (MalformedException e) {
             throw new IOException(
                     "cannot read the snapshot: " + e.getMessage() + "; use the Walnut that the node runs", e);

@@ -33,6 +33,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.function.LongFunction;
@@ -123,7 +124,7 @@ class LiveBatchesTest {
         apply(new Command.Trim("log1", 1, 1));
         clean(0);
 
-        ByteBuffer reduced = cleaned.get(4L).payload();
+        ByteBuffer reduced = Objects.requireNonNull(cleaned.get(4L)).payload();
         byte[] record = HexFormat.of().parseHex("0a0a1208" + "7265636f72642033");
         assertThat(HexFormat.of()
                         .formatHex(ByteString.copyFrom(reduced.duplicate()).toByteArray()))
@@ -142,8 +143,9 @@ class LiveBatchesTest {
         var random = new Random(seed);
         int errors = 0;
         for (int i = 0; i < 50; i++) {
-            byte[] bytes =
-                    ByteString.copyFrom(cleaned.get(4L).payload().duplicate()).toByteArray();
+            byte[] bytes = ByteString.copyFrom(
+                            Objects.requireNonNull(cleaned.get(4L)).payload().duplicate())
+                    .toByteArray();
             bytes[random.nextInt(1, bytes.length)] = (byte) random.nextInt();
             var altered = new WalRecord(4, 0, ByteBuffer.wrap(bytes, 0, bytes.length - random.nextInt(2)));
             try {

@@ -23,7 +23,7 @@ public record BatchSummary(
     public static final int BYTES = 7 * Long.BYTES;
 
     public BatchSummary {
-        if (fromOffset < 0 || toOffset <= fromOffset || bytes < 0 || bytes > Integer.MAX_VALUE || lastMs < firstMs) {
+        if (fromOffset < 0 || toOffset <= fromOffset || bytes < 0 || lastMs < firstMs) {
             throw new IllegalArgumentException("batches of " + bytes + " bytes from offset " + fromOffset + " to "
                     + toOffset + " and from time " + firstMs + " to " + lastMs);
         }
@@ -39,6 +39,16 @@ public record BatchSummary(
                 next.lastMs,
                 Math.max(highestRecordMs, next.highestRecordMs),
                 Math.max(usedAppendMs, next.usedAppendMs));
+    }
+
+    /** Returns the part of {@code whole} that corresponds to the offsets from {@code startOffset} on. It is 0 only if there are none. */
+    long share(long whole, long startOffset) {
+        if (startOffset >= toOffset) {
+            return 0;
+        }
+        return startOffset <= fromOffset
+                ? whole
+                : Math.max(1, (long) ((double) whole * (toOffset - startOffset) / (toOffset - fromOffset)));
     }
 
     public void putInto(ByteBuffer target) {

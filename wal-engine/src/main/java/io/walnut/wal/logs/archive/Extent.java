@@ -13,38 +13,32 @@ import java.nio.ByteBuffer;
  * @param tableCrc32c the table has the checksums of the blocks, so this one verifies the whole extent
  */
 public record Extent(
-        long logId, PackId pack, int position, int length, int tableBytes, int tableCrc32c, BatchSummary batches) {
+        long logId, PackId pack, int position, int length, int tableBytes, int tableCrc32c, BatchSummary batches)
+        implements ArchivedRange {
     public static final int BYTES = 3 * Long.BYTES + 4 * Integer.BYTES + BatchSummary.BYTES;
 
     public Extent {
-        if (position < 0 || tableBytes < 1 || length < tableBytes || length > Integer.MAX_VALUE - position) {
+        if (position < 0
+                || tableBytes < 1
+                || length < tableBytes
+                || length > Integer.MAX_VALUE - position
+                || batches.bytes() > Integer.MAX_VALUE) {
             throw new IllegalArgumentException(
                     "an extent of " + length + " bytes at " + position + " with a table of " + tableBytes);
         }
     }
 
-    public long fromOffset() {
-        return batches.fromOffset();
-    }
-
-    public long toOffset() {
-        return batches.toOffset();
+    @Override
+    public int count() {
+        return 1;
     }
 
     /** Estimates how much of its length a log that starts at this offset needs. The result is 0 only if it needs nothing. */
     public long liveLength(long startOffset) {
-        return share(length, startOffset);
+        return batches.share(length, startOffset);
     }
 
-    long share(long whole, long startOffset) {
-        if (startOffset >= toOffset()) {
-            return 0;
-        }
-        return startOffset <= fromOffset()
-                ? whole
-                : Math.max(1, (long) ((double) whole * (toOffset() - startOffset) / (toOffset() - fromOffset())));
-    }
-
+    @Override
     public byte[] encode() {
         byte[] bytes = new byte[BYTES];
         batches.putInto(ByteBuffer.wrap(bytes)

@@ -5,25 +5,27 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
 
-/** The archived part of a log: adjacent extents from the start of the log up to its first local offset. Immutable. */
+/** The archived part of a log: adjacent extents from the start of the log up to its first local offset. Immutable.
+ * {@link PagedExtents} count as one large extent here; an {@code ExtentReader} looks into them.
+ */
 public final class Extents {
     public static final Extents NONE = new Extents(0, List.of(), 0);
 
     private final long startOffset; // Invariant: within the first extent
-    private final List<Extent> list;
+    private final List<ArchivedRange> list;
     private final long batchBytes;
 
-    private Extents(long startOffset, List<Extent> list, long batchBytes) {
+    private Extents(long startOffset, List<ArchivedRange> list, long batchBytes) {
         this.startOffset = startOffset;
         this.list = list;
         this.batchBytes = batchBytes;
     }
 
     /** Throws {@link IllegalArgumentException} unless the extents are adjacent, and the first one includes the start. */
-    public static Extents of(long startOffset, List<Extent> list) {
+    public static Extents of(long startOffset, List<ArchivedRange> list) {
         long next = startOffset;
         long bytes = 0;
-        for (Extent extent : list) {
+        for (ArchivedRange extent : list) {
             if (Math.max(startOffset, extent.fromOffset()) != next || extent.toOffset() <= next) {
                 throw new IllegalArgumentException("found " + extent + ", expected one with offset " + next);
             }
@@ -33,7 +35,7 @@ public final class Extents {
         return list.isEmpty() ? NONE : new Extents(startOffset, List.copyOf(list), bytes);
     }
 
-    public List<Extent> list() {
+    public List<ArchivedRange> list() {
         return list;
     }
 
@@ -57,7 +59,7 @@ public final class Extents {
             return 0;
         }
         long first = list.getFirst().batches().bytes();
-        return batchBytes - first + list.getFirst().share(first, startOffset);
+        return batchBytes - first + list.getFirst().batches().share(first, startOffset);
     }
 
     /** Returns the total length of the batches, including the trimmed ones of the first extent. */
@@ -66,18 +68,18 @@ public final class Extents {
     }
 
     /** Returns the extents that end after an offset. */
-    public List<Extent> from(long offset) {
+    public List<ArchivedRange> from(long offset) {
         return list.subList(first(extent -> extent.toOffset() > offset), list.size());
     }
 
     /** Returns the extents that have an offset of this range. */
-    public List<Extent> overlapping(long fromOffset, long toOffset) {
+    public List<ArchivedRange> overlapping(long fromOffset, long toOffset) {
         int from = first(extent -> extent.toOffset() > fromOffset);
         return list.subList(from, Math.max(from, first(extent -> extent.fromOffset() >= toOffset)));
     }
 
     /** Returns the first extent with a batch that was appended at or after a stored time. */
-    public Optional<Extent> atTime(long storedMs) {
+    public Optional<ArchivedRange> atTime(long storedMs) {
         int at = first(extent -> extent.batches().lastMs() >= storedMs);
         return at < list.size() ? Optional.of(list.get(at)) : Optional.empty();
     }
@@ -85,7 +87,7 @@ public final class Extents {
     /** Returns the offset of the first extent that may have some of the last {@code maxBytes} of the batches. */
     public long offsetKeeping(long maxBytes) {
         long after = batchBytes;
-        for (Extent extent : list) {
+        for (ArchivedRange extent : list) {
             after -= extent.batches().bytes();
             if (after < maxBytes) {
                 return Math.max(startOffset, extent.fromOffset());
@@ -109,16 +111,31 @@ public final class Extents {
                 && from(offset).getFirst().fromOffset() < offset;
     }
 
-    /** Adds an extent in place of those that it overlaps, none of which it may split. */
-    public Extents with(Extent added, long logStartOffset) {
-        List<Extent> all = new ArrayList<>(list.subList(0, first(extent -> extent.toOffset() > added.fromOffset())));
-        all.add(added);
-        all.addAll(from(added.toOffset()));
+    /** Adds adjacent ranges in place of those that they overlap, none of which they may split. */
+    public Extents with(List<ArchivedRange> added, long logStartOffset) {
+        List<ArchivedRange> all = new ArrayList<>(list.subList(
+                0, first(extent -> extent.toOffset() > added.getFirst().fromOffset())));
+        all.addAll(added);
+        all.addAll(from(added.getLast().toOffset()));
         return of(logStartOffset, all);
     }
 
+    /** Returns whether a range is in the {@link #list}. */
+    public boolean has(ArchivedRange range) {
+        List<ArchivedRange> rest = from(range.fromOffset());
+        return !rest.isEmpty() && rest.getFirst().equals(range);
+    }
+
+    /** Returns the extents that are not in pages. */
+    public List<Extent> inHeap() {
+        return list.stream()
+                .filter(Extent.class::isInstance)
+                .map(Extent.class::cast)
+                .toList();
+    }
+
     /** The condition must also hold for all extents after one for which it holds. */
-    private int first(Predicate<Extent> condition) {
+    private int first(Predicate<ArchivedRange> condition) {
         int low = 0;
         int high = list.size();
         while (low < high) {

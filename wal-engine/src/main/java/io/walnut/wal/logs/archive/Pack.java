@@ -12,8 +12,11 @@ import java.util.zip.CRC32C;
 public record Pack(PackId id, String history, int bytes, int crc32c) {
     private static final Pattern HISTORY = Pattern.compile("[0-9A-Za-z-]{1,64}");
 
+    /** Nearly all packs of a cluster have the same, and a list creates millions of them. */
+    private static volatile String lastHistory = "0";
+
     public Pack {
-        history = checkHistory(history).intern(); // all packs of a cluster have the same
+        history = history.equals(lastHistory) ? history : checkHistory(history);
         if (bytes < 1) {
             throw new IllegalArgumentException("a pack of " + bytes + " bytes, expected 1 or more");
         }
@@ -24,6 +27,7 @@ public record Pack(PackId id, String history, int bytes, int crc32c) {
         if (!HISTORY.matcher(history).matches()) {
             throw new IllegalArgumentException("a history id must match " + HISTORY);
         }
+        lastHistory = history;
         return history;
     }
 

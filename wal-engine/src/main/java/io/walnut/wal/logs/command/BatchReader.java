@@ -87,6 +87,11 @@ public final class BatchReader {
             return switch (Command.decode(command)) {
                 case Command.Append append -> append.items();
                 case Command.Transaction transaction -> transaction.items();
+                case Command.ChangePages pages ->
+                    pages.changes().stream()
+                            .map(change ->
+                                    change instanceof PageChange.Write write ? write.batch() : ReducedEntry.REMOVED)
+                            .toList();
                 default -> List.of();
             };
         } catch (MalformedException e) {

@@ -435,6 +435,13 @@ public sealed interface Command {
     /** Forgets the {@code DeletedLogs} without waiting for a sweep. */
     record ForgetDeletedLogs() implements Command {}
 
+    /** Moves extents into pages, and out of them. A new page is the batch in the slot of its change. */
+    record ChangePages(List<PageChange> changes) implements Command {
+        public ChangePages {
+            changes = List.copyOf(changes);
+        }
+    }
+
     /** Says that all needed packs have been {@linkplain Pack#ownedBy copied} for the cluster with this history id. A restore writes this command. */
     record AdoptPacks(String history) implements Command {
         public AdoptPacks {
@@ -475,6 +482,7 @@ public sealed interface Command {
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
             case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
             case Rewind _, Retain _, ForgetProducers _ -> 3;
+            case ChangePages _ -> StateVersion.ARCHIVE_PAGES;
             case ForgetDeletedLogs _ -> StateVersion.DELETED_LOGS;
             case Archive _, SweepPacks _, AdoptPacks _, SkipOffsets _ -> 3;
             case CreateSeries _, GrowSeries _, ConfigureSeries _, DeleteSeries _ -> 3;

@@ -5,9 +5,11 @@ import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.RecordTimes;
+import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.archive.PagedExtents;
 import io.walnut.wal.logs.command.Command.Alter;
 import io.walnut.wal.logs.command.Command.Append;
 import io.walnut.wal.logs.command.Command.AppendItem;
@@ -78,6 +80,8 @@ import java.util.TreeMap;
  *  adopt packs    | 1 | 34 | 0 i64 | history |
  *  skip offsets   | 1 | 40 | log id i64 | from i64 | to i64 | expected epoch i64 | new epoch i64 |
  *  compact        | 1 | 47 | as 17 | holds u8 | (from i64 | to i64 | until i64) ... |
+ *  pages          | 1 | 48 | changes i64 | (0 u8 | {@link PagedExtents} | fingerprint i64 | length u32 | page
+ *                            or 1 u8 | {@link PagedExtents} | parts u32 | {@link ArchivedRange} ...) ... |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -221,6 +225,7 @@ final class CommandCodec {
                         .i64(skip.expectedEpoch())
                         .i64(skip.newEpoch())
                         .finish();
+            case Command.ChangePages(List<PageChange> changes) -> pages(changes);
             case Command.ForgetDeletedLogs _ -> new FieldWriter(39).i64(0).finish();
             case Command.AdoptPacks(String history) ->
                 new FieldWriter(34).i64(0).text(history).finish();
@@ -305,6 +310,27 @@ final class CommandCodec {
                 .changes(configure.changes())
                 .text(configure.name())
                 .finish();
+    }
+
+    private static ByteBuffer pages(List<PageChange> changes) {
+        ByteBuffer target = allocate(
+                        48, 8 + changes.stream().mapToInt(PageChange::sizeBytes).sum())
+                .putLong(changes.size());
+        for (PageChange change : changes) {
+            switch (change) {
+                case PageChange.Write(long fingerprint, PagedExtents extents, ByteBuffer page) ->
+                    target.put((byte) 0)
+                            .put(extents.encode())
+                            .putLong(fingerprint)
+                            .putInt(page.remaining())
+                            .put(page.duplicate());
+                case PageChange.Split(PagedExtents whole, List<ArchivedRange> parts) -> {
+                    target.put((byte) 1).put(whole.encode()).putInt(parts.size());
+                    parts.forEach(part -> target.put(part.encodeWithKind()));
+                }
+            }
+        }
+        return target.flip();
     }
 
     private static ByteBuffer compact(Compact compact) {

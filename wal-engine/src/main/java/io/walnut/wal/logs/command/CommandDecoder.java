@@ -8,9 +8,11 @@ import io.walnut.wal.logs.NewerCommandException;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.archive.PagedExtents;
 import io.walnut.wal.logs.command.Command.Alter;
 import io.walnut.wal.logs.command.Command.Append;
 import io.walnut.wal.logs.command.Command.AppendItem;
@@ -190,6 +192,7 @@ final class CommandDecoder {
             case 34 -> new Command.AdoptPacks(bytes.string());
             case 39 -> new Command.ForgetDeletedLogs();
             case 40 -> new Command.SkipOffsets(first, bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64());
+            case 48 -> pages(first, bytes);
             default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };
     }
@@ -360,5 +363,23 @@ final class CommandDecoder {
             items.add(item);
         }
         return items;
+    }
+
+    private static Command pages(long count, Bytes bytes) throws MalformedException {
+        List<PageChange> changes = new ArrayList<>();
+        for (long left = count; left != 0; left--) {
+            boolean splits = flag(bytes);
+            PagedExtents extents = PagedExtents.decode(bytes.array(Extent.BYTES));
+            if (splits) {
+                List<ArchivedRange> parts = new ArrayList<>();
+                for (int more = bytes.i32(); more != 0; more--) {
+                    parts.add(ArchivedRange.decodeWithKind(bytes.array(ArchivedRange.BYTES_WITH_KIND)));
+                }
+                changes.add(new PageChange.Split(extents, parts));
+            } else {
+                changes.add(new PageChange.Write(bytes.i64(), extents, bytes.view()));
+            }
+        }
+        return new Command.ChangePages(changes);
     }
 }

@@ -13,9 +13,9 @@ import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.TransactionInfo.Status;
+import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.Extent;
-import io.walnut.wal.logs.archive.Pack;
-import io.walnut.wal.logs.archive.PackUsage;
+import io.walnut.wal.logs.archive.PagedExtents;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.DeleteHolds;
@@ -53,14 +53,13 @@ import org.jspecify.annotations.Nullable;
  *  entry     log, or for a log that was deleted since the top layer: id v | u16 = 0
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
  *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
- *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted | if deleted: since + 1 v
+ *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged | if deleted: since + 1 v
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
  *            | if transactions are flagged: count v | (producer id i64 | epoch i32 | ranges as in the policy) ...
- *            | if the archive is flagged: keep local ms v | keep local bytes v | extents v | {@link Extent} ...
+ *            | if the archive is flagged: keep local ms v | keep local bytes v | extents v | {@link Extent} ..., or if paged, {@link ArchivedRange} ...
  *            | if holds are flagged: count v | (from v | to v | until v) ...
- *  packs     barred term v | barred number v | count v
- *            | (term v | number v | history u16 + UTF-8 | bytes i32 | crc32c u32 | live bytes v | since + 1 v) ...
+ *  packs     see {@link ImagePacks}
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
  *            In version 4, the slot has the flags of the record times, and the highest one may follow, as in a {@code Chunk}
@@ -106,6 +105,7 @@ public final class Image {
     static final int HOLDS = 1;
     static final int END_WAS_HIDDEN = 2;
     static final int DELETED = 4;
+    static final int PAGED = 8;
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -188,7 +188,7 @@ public final class Image {
         long entryBytes = out.size();
         if (version > 3) {
             writeTransactions(out, transactions);
-            writePacks(out, packs);
+            ImagePacks.write(out, packs, version);
             putVarint(out, keys.length);
             out.write(keys);
         }
@@ -233,8 +233,11 @@ public final class Image {
         List<OpenTransaction> transactions = log.openTransactions();
         boolean archive = log.policy().archives() || !log.archived().isEmpty();
         List<DeleteHolds.Hold> holds = log.compaction().holds().list();
-        int further =
-                (holds.isEmpty() ? 0 : HOLDS) | (log.endWasHidden() ? END_WAS_HIDDEN : 0) | (log.deleted ? DELETED : 0);
+        boolean paged = log.archived().list().stream().anyMatch(PagedExtents.class::isInstance);
+        int further = (paged ? PAGED : 0)
+                | (holds.isEmpty() ? 0 : HOLDS)
+                | (log.endWasHidden() ? END_WAS_HIDDEN : 0)
+                | (log.deleted ? DELETED : 0);
         putVarint(out, info.id());
         putText(out, info.name());
         putVarint(out, info.createdMs());
@@ -299,8 +302,8 @@ public final class Image {
             putVarint(out, log.policy().keepLocalMs());
             putVarint(out, log.policy().keepLocalBytes());
             putVarint(out, log.archived().list().size());
-            for (Extent extent : log.archived().list()) {
-                out.write(extent.encode());
+            for (ArchivedRange range : log.archived().list()) {
+                out.write(paged ? range.encodeWithKind() : range.encode());
             }
         }
         if (!holds.isEmpty()) {
@@ -310,22 +313,6 @@ public final class Image {
                 putVarint(out, hold.toOffset());
                 putVarint(out, hold.untilMs());
             }
-        }
-    }
-
-    private static void writePacks(DataOutputStream out, PackTable.Saved table) throws IOException {
-        putVarint(out, table.barred().term());
-        putVarint(out, table.barred().number());
-        putVarint(out, table.packs().size());
-        for (PackUsage usage : table.packs()) {
-            Pack pack = usage.pack();
-            putVarint(out, pack.id().term());
-            putVarint(out, pack.id().number());
-            putText(out, pack.history());
-            out.writeInt(pack.bytes());
-            out.writeInt(pack.crc32c());
-            putVarint(out, usage.liveBytes());
-            putVarint(out, usage.sinceMs() + 1);
         }
     }
 
@@ -411,7 +398,7 @@ public final class Image {
         }
     }
 
-    private static void putText(DataOutputStream out, String text) throws IOException {
+    static void putText(DataOutputStream out, String text) throws IOException {
         byte[] bytes = Bytes.text(text);
         out.writeShort(bytes.length);
         out.write(bytes);

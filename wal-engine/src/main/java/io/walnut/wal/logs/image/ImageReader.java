@@ -23,11 +23,9 @@ import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.Varint;
+import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
-import io.walnut.wal.logs.archive.Pack;
-import io.walnut.wal.logs.archive.PackId;
-import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.gaps.Compaction;
@@ -98,7 +96,7 @@ public final class ImageReader {
                 transactions.accept(readTransaction(in));
             }
             if (version > 3) {
-                packs.accept(readPacks(in));
+                packs.accept(ImagePacks.readTable(in, version));
                 keys.take(readKeys(in));
             }
             int computed = in.checksum();
@@ -243,7 +241,7 @@ public final class ImageReader {
         long start = in.varint();
         long end = in.varint();
         int flags = in.u8();
-        if ((LogName.problem(name).isPresent() && !name.equals(LogName.IDEMPOTENCY_KEYS))
+        if ((LogName.problem(name).isPresent() && !LogName.isInternal(name))
                 || start < 0
                 || end < start
                 || flags
@@ -263,7 +261,7 @@ public final class ImageReader {
                     + flags + ": " + LogName.problem(name).orElse("invalid bounds or flags"));
         }
         long further = (flags & Image.FURTHER_FLAGS) != 0 ? in.varint() : 0;
-        if ((further & ~(Image.HOLDS | Image.END_WAS_HIDDEN | Image.DELETED)) != 0) {
+        if ((further & ~(Image.HOLDS | Image.END_WAS_HIDDEN | Image.DELETED | Image.PAGED)) != 0) {
             throw new MalformedException("image: log " + id + " has the unknown further flags " + further);
         }
         if ((further & Image.DELETED) != 0) {
@@ -309,7 +307,7 @@ public final class ImageReader {
             log.join(open);
         }
         if ((flags & Image.ARCHIVE) != 0) {
-            readArchived(in, log);
+            readArchived(in, log, (further & Image.PAGED) != 0);
         }
         for (long left = (further & Image.HOLDS) != 0 ? in.varint() : 0; left != 0; left--) {
             Compaction last = log.compaction();
@@ -326,7 +324,8 @@ public final class ImageReader {
         return log;
     }
 
-    private static void readArchived(ImageInput in, LogState log) throws IOException, MalformedException {
+    private static void readArchived(ImageInput in, LogState log, boolean paged)
+            throws IOException, MalformedException {
         log.restorePolicy(
                 log.policy()
                         .with(Map.of(
@@ -336,9 +335,12 @@ public final class ImageReader {
                                 in.varint())),
                 log.compaction());
         try {
-            List<Extent> extents = new ArrayList<>();
+            List<ArchivedRange> extents = new ArrayList<>();
             for (long left = in.varint(); left != 0; left--) {
-                extents.add(Extent.decode(in.array(Extent.BYTES)));
+                extents.add(
+                        paged
+                                ? ArchivedRange.decodeWithKind(in.array(ArchivedRange.BYTES_WITH_KIND))
+                                : Extent.decode(in.array(Extent.BYTES)));
             }
             log.restoreArchived(Extents.of(log.startOffset(), extents));
         } catch (IllegalArgumentException e) {
@@ -352,24 +354,6 @@ public final class ImageReader {
             throw new MalformedException("image: the state of keys has " + length + " bytes");
         }
         return in.array((int) length);
-    }
-
-    private static PackTable.Saved readPacks(ImageInput in) throws IOException, MalformedException {
-        try {
-            var barred = new PackId(in.varint(), in.varint());
-            List<PackUsage> packs = new ArrayList<>();
-            for (long left = in.varint(); left != 0; left--) {
-                var pack = new Pack(
-                        new PackId(in.varint(), in.varint()),
-                        new String(in.text(), StandardCharsets.UTF_8),
-                        in.i32(),
-                        in.i32());
-                packs.add(new PackUsage(pack, in.varint(), in.varint() - 1));
-            }
-            return new PackTable.Saved(barred, packs);
-        } catch (IllegalArgumentException e) {
-            throw new MalformedException("image: " + e.getMessage());
-        }
     }
 
     private static TransactionInfo readTransaction(ImageInput in) throws IOException, MalformedException {

@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.index;
 
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.gaps.LiveOffsets;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -253,7 +254,7 @@ public class BatchIndex {
             }
             for (int last = chunkOf(SearchKey.OFFSET, offsets.to(range)); next <= last; next++) {
                 for (Chunk chunk = chunk(next); chunk.next(); ) {
-                    if (live.include(chunk)) {
+                    if (chunk.isLiveIn(live)) {
                         run.add(chunk.batch());
                     } else {
                         batches--;

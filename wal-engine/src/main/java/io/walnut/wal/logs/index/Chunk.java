@@ -3,6 +3,7 @@ package io.walnut.wal.logs.index;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Varint;
+import io.walnut.wal.logs.gaps.LiveOffsets;
 import java.util.function.Predicate;
 
 /**
@@ -149,5 +150,10 @@ public final class Chunk {
         at = Varint.put(target, at, batch.timestampMs() - timestampMs);
         at = Varint.put(target, at, batch.bytes());
         return batch.recordTimes().storesHighest() ? Varint.put(target, at, batch.storedRecordTime()) : at;
+    }
+
+    /** Returns whether the current batch has a live record. */
+    public boolean isLiveIn(LiveOffsets live) {
+        return live.next(baseOffset()) < endOffset;
     }
 }

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.index;
 
+import io.walnut.wal.logs.gaps.LiveOffsets;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -114,7 +115,7 @@ public final class IndexMerge implements Closeable {
         LiveOffsets live = liveOffsets.apply(logId);
         int read = 0;
         while (read < limit && input.cursor.logId() == logId) {
-            if (live != null && live.include(input.batch)) {
+            if (live != null && input.batch.isLiveIn(live)) {
                 output.add(logId, input.batch.batch());
             }
             read++;

@@ -6,6 +6,7 @@ import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.LiveOffsets;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.index.FiledBatches.Counted;
 import io.walnut.wal.logs.index.FiledBatches.Removal;
@@ -57,7 +58,7 @@ public record LogBatches(
         FiledBatchCursor cursor = cursor();
         Chunk batch = key == SearchKey.OFFSET ? seek(cursor, live.next(value)) : cursor.seek(key, value);
         while (batch != null && batch.baseOffset() < heapOffset) {
-            if (live.include(batch) && !visitor.test(batch)) {
+            if (batch.isLiveIn(live) && !visitor.test(batch)) {
                 return false;
             }
             long next = live.next(batch.endOffset);
@@ -240,9 +241,9 @@ public record LogBatches(
         long bytes = 0;
         int range = 0;
         for (int read = 1; batch != null && batch.baseOffset() < removal.heapOffset(); read++) {
-            if (removal.after().include(batch)) {
+            if (batch.isLiveIn(removal.after())) {
                 bytes -= removal.recounts() ? batch.bytes : 0;
-            } else if (removal.before().include(batch)) {
+            } else if (batch.isLiveIn(removal.before())) {
                 bytes += removal.recounts() ? 0 : batch.bytes;
                 removed.accept(cursor.file(), batch);
             }

@@ -2,8 +2,9 @@ package io.walnut.wal.logs.index;
 
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.BatchSummary;
-import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.gaps.LiveOffsets;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -51,7 +52,7 @@ public final class RecordTimeSearch {
 
     /** See {@code LogStateMachine.skipToRecordTime}. */
     public long first(long timeMs) {
-        for (Extent extent : log.archived().overlapping(fromOffset, toOffset)) {
+        for (ArchivedRange extent : log.archived().overlapping(fromOffset, toOffset)) {
             if (highestMs(extent.batches(), rewinds) >= timeMs) {
                 return Math.min(toOffset, Math.max(fromOffset, extent.fromOffset()));
             }

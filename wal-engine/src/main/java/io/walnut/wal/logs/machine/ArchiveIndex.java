@@ -1,15 +1,18 @@
 package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.BatchSummary;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
+import io.walnut.wal.logs.archive.PagedExtents;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.index.LogBatches;
 import io.walnut.wal.logs.index.RecordTimeSearch;
@@ -20,9 +23,13 @@ import io.walnut.wal.logs.state.PackTable;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
+import java.util.SequencedMap;
+import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * The part of a {@link LogStateMachine} that says which records are in an object store, and which are due to go there. It never accesses the
@@ -31,49 +38,79 @@ import java.util.function.Function;
 public final class ArchiveIndex {
     final PackTable table = new PackTable();
     final DueLogs due;
+    final DueLogs pagingDue;
+    final ArchivePages pages;
     private final LogStateMachine index;
 
     ArchiveIndex(LogStateMachine index) {
         this.index = index;
         this.due = new DueLogs(index.byId);
+        this.pagingDue = new DueLogs(index.byId);
+        this.pages = new ArchivePages(index, table);
     }
 
     // ---- for the applying thread
 
     Result apply(Command.Archive archive) {
-        if (!table.add(archive.pack())) {
+        if (archive.pack().id().compareTo(table.barred()) <= 0) {
             return LogStateMachine.rejected(
                     Result.Reason.MALFORMED,
                     "the pack " + archive.pack().name() + " is barred, and may have been deleted");
         }
+        Map<PackId, Long> changes = new TreeMap<>();
+        // A reader that finds an extent must find its pack.
+        table.add(archive.pack());
+        changes.put(archive.pack().id(), (long) -archive.pack().bytes());
         for (Extent extent : archive.extents()) {
             LogState log = index.byId.forChange(extent.logId());
             if (log != null && log.accepts(extent)) {
                 long start = log.startOffset();
-                List<Extent> replaced = log.archived().overlapping(extent.fromOffset(), extent.toOffset());
-                table.addLiveBytes(extent.pack(), extent.liveLength(start));
+                changes.merge(extent.pack(), extent.liveLength(start), Long::sum);
+                pages.release(
+                        log.archived().overlapping(extent.fromOffset(), extent.toOffset()),
+                        start,
+                        Long.MAX_VALUE,
+                        changes);
                 index.afterRemoval(log, log.archive(extent, index::dropped));
-                replaced.forEach(old -> table.addLiveBytes(old.pack(), -old.liveLength(start)));
             }
         }
+        changes.forEach(table::addLiveBytes);
         return new Result.Appends(List.of());
     }
 
     /** Accounts for a log that had these extents, and starts at this offset now. */
     void trimmed(Extents before, long startOffset) {
-        for (Extent extent : before.overlapping(0, startOffset)) {
-            table.addLiveBytes(extent.pack(), extent.liveLength(startOffset) - extent.liveLength(before.startOffset()));
+        if (!before.isEmpty()) {
+            Map<PackId, Long> changes = new TreeMap<>();
+            pages.release(before.overlapping(0, startOffset), before.startOffset(), startOffset, changes);
+            changes.forEach(table::addLiveBytes);
         }
+    }
+
+    PackTable.Saved save() {
+        return new PackTable.Saved(table.barred(), table.all(), pages.dropped(Integer.MAX_VALUE));
+    }
+
+    void restore(PackTable.Saved saved) {
+        table.restore(saved);
+        saved.dropped().forEach(pages::drop);
     }
 
     // ---- packs
 
     /** Returns the packs in which some log has an extent, oldest first. Works on a loaded image even without its index files. */
     public List<Pack> neededPacks() {
-        return table.save().packs().stream()
-                .filter(usage -> !usage.isUnused())
-                .map(PackUsage::pack)
-                .toList();
+        return table.used();
+    }
+
+    /** Returns the number and the size of the {@link #neededPacks} for each history id, oldest first. */
+    public SequencedMap<String, HeapUsage.Amount> neededByHistory() {
+        return table.usedByHistory();
+    }
+
+    /** Returns the packs that a {@link Command.SweepPacks} with these values would forget. The stream stays valid after that command. */
+    public Stream<Pack> expiredPacks(long nowMs, long delayMs) {
+        return table.expired(nowMs, delayMs);
     }
 
     /** Returns the first of the {@link #neededPacks} with a higher id. */
@@ -83,7 +120,8 @@ public final class ArchiveIndex {
 
     /** Returns the last of the {@link #neededPacks}. */
     public Optional<Pack> newestNeededPack() {
-        return table.newestUsed();
+        List<Pack> needed = neededPacks();
+        return needed.isEmpty() ? Optional.empty() : Optional.of(needed.getLast());
     }
 
     /** Returns a pack, unless a sweep has forgotten it. */
@@ -129,17 +167,6 @@ public final class ArchiveIndex {
         return log == null ? Extents.NONE : log.archived();
     }
 
-    /** Returns the extents in these packs, sorted by log and offset. Looks at all extents of all logs. */
-    public List<Extent> extentsIn(Set<PackId> packs) {
-        List<Extent> found = new ArrayList<>();
-        index.byId
-                .inOrder()
-                .forEachRemaining(log -> log.archived().list().stream()
-                        .filter(extent -> packs.contains(extent.pack()))
-                        .forEach(found::add));
-        return found;
-    }
-
     /** Converts the stored time of an archived batch to the time that users see. */
     public BatchLocation visible(BatchLocation stored) {
         return index.rewinds().visible(stored);
@@ -162,6 +189,11 @@ public final class ArchiveIndex {
 
     /** The oldest local batches of a log, with their stored times. Its local part begins at {@code fromOffset}. */
     public record LocalBatches(long fromOffset, List<BatchLocation> batches) {}
+
+    /** The oldest local batches of a log, which are in packs that have not been committed yet. */
+    public record Uploading(long endOffset, long bytes) {
+        public static final Uploading NONE = new Uploading(0, 0);
+    }
 
     /** Returns the logs that have batches to archive at a time. */
     public List<Backlog> backlogs(long nowMs) {
@@ -194,14 +226,17 @@ public final class ArchiveIndex {
     }
 
     /** Returns the batches of a log that are due, up to the one that reaches a limit. Empty if none is due. */
-    public Optional<LocalBatches> dueBatches(long logId, long nowMs, long maxBytes, int maxBatches) {
+    public Optional<LocalBatches> dueBatches(
+            long logId, long nowMs, long maxBytes, int maxBatches, Uploading uploading) {
         LogPolicy policy = index.policy(logId);
         long cutoffMs = cutoffMs(policy, nowMs);
         return readIfIntact(logId, log -> {
-                    long excess = policy.keepLocalBytes() > 0 ? log.localBytes() - policy.keepLocalBytes() : 0;
+                    long excess = policy.keepLocalBytes() > 0
+                            ? log.localBytes() - uploading.bytes - policy.keepLocalBytes()
+                            : 0;
                     List<BatchLocation> batches = new ArrayList<>();
                     long[] bytes = {0};
-                    log.visit(SearchKey.OFFSET, 0, batch -> {
+                    log.visit(SearchKey.OFFSET, uploading.endOffset, batch -> {
                         if (batch.endOffset > log.stableOffset()
                                 || (bytes[0] >= excess && batch.timestampMs >= cutoffMs)) {
                             return false;
@@ -210,7 +245,8 @@ public final class ArchiveIndex {
                         bytes[0] += batch.bytes;
                         return bytes[0] < maxBytes && batches.size() < maxBatches;
                     });
-                    return new LocalBatches(log.index().localOffset(), batches);
+                    return new LocalBatches(
+                            Math.max(uploading.endOffset, log.index().localOffset()), batches);
                 })
                 .filter(found -> !found.batches.isEmpty());
     }
@@ -224,7 +260,7 @@ public final class ArchiveIndex {
      * @param hasNewestBatch whether its last batch is the newest of the log, which the limit on bytes never removes
      */
     public record ExpiringExtent(
-            Extent extent, long cutoffMs, long maxBytes, long excessBytes, boolean hasNewestBatch) {}
+            ArchivedRange range, long cutoffMs, long maxBytes, long excessBytes, boolean hasNewestBatch) {}
 
     /** Returns the first extents of which retention may remove a part at a time. */
     public List<ExpiringExtent> expiringExtents(long nowMs) {
@@ -237,6 +273,28 @@ public final class ArchiveIndex {
             }
         });
         return found;
+    }
+
+    /** Returns the logs that have too many extents in the heap, or for which there is a {@link #firstToSplit}. */
+    List<Long> dueForPaging(long nowMs, Predicate<Extents> hasTooMany) {
+        return pagingDue.search(
+                nowMs, index.rewinds(), log -> hasTooMany.test(log.archived()) ? Long.MIN_VALUE : splitDueMs(log));
+    }
+
+    /** Returns the first range of a log if it is paged, and a trim has reached it or retention may. */
+    Optional<ExpiringExtent> firstToSplit(long logId, long nowMs) {
+        LogState state = index.byId.get(logId);
+        return state == null || splitDueMs(state) > nowMs
+                ? Optional.empty()
+                : readIfIntact(logId, log -> expiring(log, nowMs)).flatMap(Function.identity());
+    }
+
+    private long splitDueMs(LogState log) {
+        Extents archived = log.archived();
+        if (archived.isEmpty() || !(archived.list().getFirst() instanceof PagedExtents first)) {
+            return DueLogs.NEVER;
+        }
+        return first.fromOffset() < archived.startOffset() ? Long.MIN_VALUE : log.retentionDueMs(index.rewinds());
     }
 
     private Optional<ExpiringExtent> expiring(LogBatches log, long nowMs) {

@@ -2,8 +2,8 @@ package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.BatchSummary;
-import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.LogState;
@@ -85,7 +85,7 @@ public final class Backlogs {
         try {
             List<BatchLocation> batches = index.locate(log.id(), offset, 1);
             // Afterwards, because the batch may be archived at any moment.
-            List<Extent> archived = index.archive().extents(log.id()).from(offset);
+            List<ArchivedRange> archived = index.archive().extents(log.id()).from(offset);
             if (!archived.isEmpty()) {
                 return estimateMs(archived.getFirst().batches(), offset);
             }

@@ -65,6 +65,7 @@ public final class DeletedLogs {
         logs.remove(log.id);
         index.byId.beforeChange(log);
         index.byId.remove(log);
+        index.archive().pages.removeUnused(log.archived().list());
         index.afterRemoval(log, log.trim(log.endOffset(), index::dropped));
     }
 

@@ -133,6 +133,7 @@ public record HeapLimit(long bytes) {
                         Command.SweepPacks _,
                         Command.AdoptPacks _,
                         Command.ForgetDeletedLogs _,
+                        Command.ChangePages _,
                         Command.Upgrade _ -> null;
             };
         }

@@ -5,6 +5,7 @@ import io.walnut.wal.io.StorageFile;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.gaps.LiveOffsets;
 import io.walnut.wal.logs.index.BatchIndex;
 import io.walnut.wal.logs.index.Chunk;
 import io.walnut.wal.logs.index.FiledBatches;
@@ -14,7 +15,6 @@ import io.walnut.wal.logs.index.IndexFileCursor;
 import io.walnut.wal.logs.index.IndexFileWriter;
 import io.walnut.wal.logs.index.IndexFiles;
 import io.walnut.wal.logs.index.IndexMerge;
-import io.walnut.wal.logs.index.LiveOffsets;
 import io.walnut.wal.logs.index.LogBatches;
 import io.walnut.wal.logs.index.SearchKey;
 import io.walnut.wal.logs.state.LogState;
@@ -273,7 +273,7 @@ public final class IndexMaintenance implements Closeable {
                 logId = cursor.logId();
                 live = offsetsToKeep(logId);
             }
-            dead += live != null && live.include(batch) ? 0 : 1;
+            dead += live != null && batch.isLiveIn(live) ? 0 : 1;
             if (++read % (1 << 16) == 0) {
                 pace.accept(0); // the blocks have just been read, but the caller may want to stop
             }

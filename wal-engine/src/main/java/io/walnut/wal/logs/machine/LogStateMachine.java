@@ -42,6 +42,7 @@ import io.walnut.wal.logs.command.Command.Upgrade;
 import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.LiveOffsets;
 import io.walnut.wal.logs.image.Image;
 import io.walnut.wal.logs.image.ImageCapture;
 import io.walnut.wal.logs.image.ImageReader;
@@ -50,7 +51,6 @@ import io.walnut.wal.logs.image.LogIds;
 import io.walnut.wal.logs.index.Chunk;
 import io.walnut.wal.logs.index.FiledBatches;
 import io.walnut.wal.logs.index.IndexFiles;
-import io.walnut.wal.logs.index.LiveOffsets;
 import io.walnut.wal.logs.index.LogBatches;
 import io.walnut.wal.logs.index.RecordTimeSearch;
 import io.walnut.wal.logs.index.SearchKey;
@@ -188,6 +188,7 @@ public final class LogStateMachine implements LogSeries.Logs {
             retention.changed(log.id);
             compactions.changed(log.id);
             archive.due.changed(log.id);
+            archive.pagingDue.changed(log.id);
         }
     }
 
@@ -240,6 +241,10 @@ public final class LogStateMachine implements LogSeries.Logs {
                 case Command.SweepPacks sweep -> {
                     archive.table.sweep(sweep);
                     deleted.sweep(sweep.timestampMs(), sweep.delayMs());
+                    yield new Result.Appends(List.of());
+                }
+                case Command.ChangePages pages -> {
+                    archive.pages.apply(lsn, pages);
                     yield new Result.Appends(List.of());
                 }
                 case Command.ForgetDeletedLogs _ -> deleted.forgetAll();
@@ -330,6 +335,15 @@ public final class LogStateMachine implements LogSeries.Logs {
         LogState log = new LogState(nextLogId++, LogsByName.bytes(name), lastTimestampMs);
         byId.create(log);
         return log.id;
+    }
+
+    /** Appends a batch without a producer to an internal log, and returns its offset. */
+    long appendInternal(LogState log, long lsn, int slot, Command.AppendItem item) {
+        long offset = log.endOffset();
+        var _ = log.append(lsn, slot, item, lastTimestampMs, version);
+        batchesInHeap.incrementAndGet();
+        needed.update(log);
+        return offset;
     }
 
     void publish(LogState log) {
@@ -529,6 +543,7 @@ public final class LogStateMachine implements LogSeries.Logs {
             retention.allChanged();
             compactions.allChanged();
             archive.due.allChanged();
+            archive.pagingDue.allChanged();
         }
         return new Result.Appends(List.of());
     }
@@ -657,7 +672,9 @@ public final class LogStateMachine implements LogSeries.Logs {
 
     /** Returns what the index holds in the heap. Takes constant time. */
     public HeapUsage heapUsage() {
-        return byId.heap.usage(batchesInHeap(), transactions.heapUsage()).plusLogBytes(archive.table.heapBytes());
+        return byId.heap
+                .usage(batchesInHeap(), transactions.heapUsage())
+                .plusLogBytes(archive.table.heapBytes() + archive.pages.heapBytes());
     }
 
     /** Returns what the index knows about archived records. */
@@ -683,7 +700,12 @@ public final class LogStateMachine implements LogSeries.Logs {
         return rewinds.stored(visibleMs);
     }
 
-    /** Returns the number of logs. */
+    /** Returns the number of logs that clients can see. */
+    public int namedLogs() {
+        return size() - (keys.idempotency.logId() == 0 ? 0 : 1) - (archive.pages.logId == 0 ? 0 : 1);
+    }
+
+    /** Returns the number of logs, including the internal ones. */
     public int size() {
         return byId.size() - deleted.size();
     }
@@ -1064,8 +1086,7 @@ public final class LogStateMachine implements LogSeries.Logs {
         IndexFiles pinned = pinFiles();
         var header =
                 new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn, List.of());
-        return images.capture(
-                byId, header, pinned, neededLsn(), transactions.all(), archive.table.save(), keys.encode());
+        return images.capture(byId, header, pinned, neededLsn(), transactions.all(), archive.save(), keys.encode());
     }
 
     /** Returns the names of the index files that an image needs. Reads only its beginning, and does not verify its checksum. */
@@ -1086,7 +1107,7 @@ public final class LogStateMachine implements LogSeries.Logs {
         LogStateMachine index = new LogStateMachine();
         var inImage = new LogIds();
         Image.Header header = ImageReader.read(
-                source, index.transactions::put, index.archive.table::restore, index.keys::restore, (id, log) -> {
+                source, index.transactions::put, index.archive::restore, index.keys::restore, (id, log) -> {
                     inImage.add(id);
                     index.restore(log);
                 });
@@ -1114,7 +1135,9 @@ public final class LogStateMachine implements LogSeries.Logs {
         byId.put(log);
         if (log.deleted) {
             deleted.add(log);
-        } else if (!log.name().equals(LogName.IDEMPOTENCY_KEYS)) {
+        } else if (log.name().equals(LogName.ARCHIVE_PAGES)) {
+            archive.pages.logId = log.id;
+        } else if (!LogName.isInternal(log.name())) {
             byName.put(log);
         }
         needed.update(log);

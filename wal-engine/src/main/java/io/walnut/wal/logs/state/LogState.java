@@ -15,17 +15,18 @@ import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Result.Rejection;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.LiveOffsets;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.index.BatchIndex;
 import io.walnut.wal.logs.index.Chunk;
 import io.walnut.wal.logs.index.FiledBatches;
 import io.walnut.wal.logs.index.IndexFiles;
-import io.walnut.wal.logs.index.LiveOffsets;
 import io.walnut.wal.logs.index.LogBatches;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -548,8 +549,13 @@ public final class LogState extends BatchIndex {
 
     /** Adds an extent that the log {@link #accepts}, and releases its local batches as {@link #trim} does. */
     public synchronized boolean archive(Extent extent, Consumer<Chunk> dropped) {
-        extras().archived = archived().with(extent, startOffset());
+        extras().archived = archived().with(List.of(extent), startOffset());
         return releaseBefore(extent.toOffset(), liveOffsets(), dropped);
+    }
+
+    /** Replaces whole ranges with others that have the same extents. */
+    public synchronized void replaceArchived(List<ArchivedRange> ranges) {
+        extras().archived = archived().with(ranges, startOffset());
     }
 
     /** Returns the time before which certainly no batch is due to be archived. Reads no file. */

@@ -56,7 +56,7 @@ class ArchiveIndexTest {
         archive(10, 21);
         configure(LogPolicy.Setting.KEEP_LOCAL_BYTES, 0);
         archive(10, 20);
-        assertThat(archive().extents(1).list()).containsExactly(first);
+        assertThat(archive().extents(1).inHeap()).containsExactly(first);
         assertThat(archive().packsWithDeadBytes()).hasSize(5).allMatch(PackUsage::isUnused);
     }
 
@@ -69,7 +69,7 @@ class ArchiveIndexTest {
         logs.apply(new Command.SweepPacks(1, 1, PackId.NONE));
         logs.restart();
         assertThat(archive(0, 5).pack()).isEqualTo(late);
-        assertThat(archive().extents(1).list()).isEmpty();
+        assertThat(archive().extents(1).inHeap()).isEmpty();
         assertThat(archive().mayDelete(late)).isTrue();
     }
 
@@ -213,7 +213,7 @@ class ArchiveIndexTest {
         var random = new Random(seed);
         long start = 0;
         for (int step = 0; step < 1_500; step++) {
-            List<Extent> old = archive().extents(1).list();
+            List<Extent> old = archive().extents(1).inHeap();
             long local = Math.max(start, archive().extents(1).endOffset());
             switch (random.nextInt(7)) {
                 case 0, 1 -> append(random.nextInt(5));
@@ -240,7 +240,7 @@ class ArchiveIndexTest {
             assertThat(logs.index.details("a").orElseThrow().bytes()).isEqualTo(10 * (log().endOffset() - start));
             assertThat(archive().neededPacks().stream().map(Pack::id).toList())
                     .isEqualTo(
-                            extents.list().stream().map(Extent::pack).sorted().toList());
+                            extents.inHeap().stream().map(Extent::pack).sorted().toList());
             logs.apply(new Command.SweepPacks(step + 1, 5, PackId.NONE));
         }
     }

@@ -1,0 +1,212 @@
+package io.walnut.wal.logs.state;
+
+import static io.walnut.wal.logs.archive.PackUsage.NOT_SWEPT;
+
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.archive.PackUsage;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/** Some packs with close ids and one owner. A pack takes 10 bytes, or 22 if one of them has dead bytes. Immutable. */
+final class PackChunk {
+    private static final int MAX_PACKS = 256;
+    private static final int OVERHEAD_BYTES = 240;
+
+    final PackId first;
+    final String history;
+    private final char[] distances; // from the first id
+    private final int[] bytes;
+    private final int[] checksums;
+
+    // Both are empty if no pack has dead bytes.
+    private final int[] deadBytes;
+    private final long[] sinceMs;
+
+    final int used;
+    final long usedBytes;
+    final long storedBytes;
+    final int withDeadBytes;
+
+    /** The highest time of a pack with dead bytes, or {@link Long#MAX_VALUE} if one lacks a time. */
+    private final long latestMs;
+
+    private final long earliestUnusedMs;
+
+    private PackChunk(
+            PackId first,
+            String history,
+            char[] distances,
+            int[] bytes,
+            int[] checksums,
+            int[] deadBytes,
+            long[] sinceMs) {
+        int unused = 0;
+        long sum = 0;
+        long stored = 0;
+        int dirty = 0;
+        long latest = Long.MIN_VALUE;
+        long earliest = Long.MAX_VALUE;
+        for (int i = 0; i < bytes.length; i++) {
+            int dead = deadBytes.length == 0 ? 0 : deadBytes[i];
+            stored += bytes[i];
+            if (dead > 0) {
+                dirty++;
+                latest = Math.max(latest, sinceMs[i] == NOT_SWEPT ? Long.MAX_VALUE : sinceMs[i]);
+            }
+            if (dead == bytes[i]) {
+                unused++;
+                earliest = Math.min(earliest, sinceMs[i]);
+            } else {
+                sum += bytes[i];
+            }
+        }
+        boolean whole = Arrays.equals(deadBytes, new int[deadBytes.length]);
+        this.first = first;
+        this.history = history;
+        this.distances = distances;
+        this.bytes = bytes;
+        this.checksums = checksums;
+        this.deadBytes = whole ? new int[0] : deadBytes;
+        this.sinceMs = whole ? new long[0] : sinceMs;
+        this.used = bytes.length - unused;
+        this.usedBytes = sum;
+        this.storedBytes = stored;
+        this.withDeadBytes = dirty;
+        this.latestMs = latest;
+        this.earliestUnusedMs = earliest;
+    }
+
+    /** @param packs in order, each of which {@link #fits} */
+    static PackChunk of(List<PackUsage> packs) {
+        Pack first = packs.getFirst().pack();
+        char[] distances = new char[packs.size()];
+        for (int i = 0; i < distances.length; i++) {
+            distances[i] =
+                    (char) (packs.get(i).pack().id().number() - first.id().number());
+        }
+        return new PackChunk(
+                first.id(),
+                first.history(),
+                distances,
+                packs.stream().mapToInt(usage -> usage.pack().bytes()).toArray(),
+                packs.stream().mapToInt(usage -> usage.pack().crc32c()).toArray(),
+                packs.stream()
+                        .mapToInt(usage -> (int) (usage.pack().bytes() - usage.liveBytes()))
+                        .toArray(),
+                packs.stream().mapToLong(PackUsage::sinceMs).toArray());
+    }
+
+    /** Whether a pack can follow {@code size} others that begin with {@code first}. */
+    static boolean fits(PackId first, String history, int size, Pack next) {
+        return size < MAX_PACKS
+                && next.id().term() == first.term()
+                && next.history().equals(history)
+                && next.id().number() - first.number() <= Character.MAX_VALUE;
+    }
+
+    int size() {
+        return bytes.length;
+    }
+
+    /** Returns the position of an id from the first one on, as {@link Arrays#binarySearch} does. */
+    int find(PackId id) {
+        long distance = id.number() - first.number();
+        return id.term() != first.term() || distance > Character.MAX_VALUE
+                ? -size() - 1
+                : Arrays.binarySearch(distances, (char) distance);
+    }
+
+    PackUsage get(int at) {
+        return new PackUsage(
+                new Pack(new PackId(first.term(), first.number() + distances[at]), history, bytes[at], checksums[at]),
+                (long) bytes[at] - dead(at),
+                sinceMs.length == 0 ? NOT_SWEPT : sinceMs[at]);
+    }
+
+    private int dead(int at) {
+        return deadBytes.length == 0 ? 0 : deadBytes[at];
+    }
+
+    boolean isUsed(int at) {
+        return dead(at) != bytes[at];
+    }
+
+    boolean hasDeadBytes(int at) {
+        return dead(at) > 0;
+    }
+
+    /** Adds a pack that {@link #fits}. */
+    PackChunk plus(Pack pack) {
+        int at = size();
+        char[] moreDistances = Arrays.copyOf(distances, at + 1);
+        int[] moreBytes = Arrays.copyOf(bytes, at + 1);
+        int[] moreChecksums = Arrays.copyOf(checksums, at + 1);
+        int[] dead = Arrays.copyOf(deadBytes, at + 1);
+        moreDistances[at] = (char) (pack.id().number() - first.number());
+        moreBytes[at] = pack.bytes();
+        moreChecksums[at] = pack.crc32c();
+
+        return new PackChunk(first, history, moreDistances, moreBytes, moreChecksums, dead, copyOfTimes(at + 1));
+    }
+
+    /** A pack that becomes unused loses its time. */
+    PackChunk plusLiveBytes(int at, long more) {
+        int[] dead = Arrays.copyOf(deadBytes, size());
+        long[] times = copyOfTimes(size());
+        dead[at] -= (int) more;
+        times[at] = dead[at] == bytes[at] ? NOT_SWEPT : times[at];
+        return new PackChunk(first, history, distances, bytes, checksums, dead, times);
+    }
+
+    private long[] copyOfTimes(int length) {
+        long[] times = Arrays.copyOf(sinceMs, length);
+        Arrays.fill(times, sinceMs.length, length, NOT_SWEPT);
+        return times;
+    }
+
+    PackChunk ownedBy(String other) {
+        return new PackChunk(first, other, distances, bytes, checksums, deadBytes, sinceMs);
+    }
+
+    /** A time in the future comes from a clock that was ahead, and counts as none. */
+    boolean needsSweep(long nowMs, long delayMs) {
+        return latestMs > nowMs || (used < size() && nowMs - earliestUnusedMs >= delayMs);
+    }
+
+    /** Returns the positions of the packs that a sweep forgets. */
+    IntStream expired(long nowMs, long delayMs) {
+        return IntStream.range(0, used < size() ? size() : 0).filter(at -> isExpired(at, nowMs, delayMs));
+    }
+
+    private boolean isExpired(int at, long nowMs, long delayMs) {
+        return !isUsed(at) && sinceMs[at] != NOT_SWEPT && nowMs - sinceMs[at] >= delayMs;
+    }
+
+    /** Returns what a sweep leaves of a chunk that {@link #needsSweep}. That may be no pack, and keeps {@link #first}. */
+    PackChunk swept(long nowMs, long delayMs) {
+        int size = size() - (int) expired(nowMs, delayMs).count();
+        char[] keptDistances = new char[size];
+        int[] keptBytes = new int[size];
+        int[] keptChecksums = new int[size];
+        int[] dead = new int[size];
+        long[] times = new long[size];
+        for (int from = 0, to = 0; to < size; from++) {
+            if (!isExpired(from, nowMs, delayMs)) {
+                keptDistances[to] = distances[from];
+                keptBytes[to] = bytes[from];
+                keptChecksums[to] = checksums[from];
+                dead[to] = deadBytes[from];
+                times[to++] = hasDeadBytes(from) && (sinceMs[from] == NOT_SWEPT || sinceMs[from] > nowMs)
+                        ? nowMs
+                        : sinceMs[from];
+            }
+        }
+        return new PackChunk(first, history, keptDistances, keptBytes, keptChecksums, dead, times);
+    }
+
+    long heapBytes() {
+        return OVERHEAD_BYTES + 10L * size() + 12L * deadBytes.length;
+    }
+}
