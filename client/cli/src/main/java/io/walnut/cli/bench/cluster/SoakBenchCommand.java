@@ -3,10 +3,12 @@ package io.walnut.cli.bench.cluster;
 import io.walnut.cli.bench.report.Machine;
 import io.walnut.cli.bench.report.Plot;
 import io.walnut.cli.local.LocalCluster;
+import io.walnut.cli.local.NodeLayout;
 import io.walnut.cli.local.ThrowawayCluster;
 import io.walnut.cli.options.OutputOption;
 import io.walnut.cli.options.UnitOptions;
 import io.walnut.cli.output.ExitCode;
+import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -32,13 +34,14 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         description = {
             "Start one node on this machine, fill it with appends of one record each, and measure how its heap, restarts,"
-                    + " snapshots and reads depend on the number of records. Then measure the cost of idle tails.",
+                    + " snapshots and reads depend on the number of records. Then measure the cost of idle tails, and the disk space of single and mixed appends.",
             "Can take an hour. The node and its files are removed afterwards, also after Ctrl-C."
         })
 public final class SoakBenchCommand implements Callable<Integer> {
     private static final Pattern COUNT = Pattern.compile("([1-9]\\d{0,11})([kM]?)");
     private static final long MAX_RECORDS = 1_000_000_000_000L;
     private static final int MAX_LOGS = 1_000_000;
+    private static final int MAX_SINGLES = 100_000;
 
     /** So that the records between a snapshot and a kill are too few to cause another snapshot. */
     private static final int MAX_RECORD_BYTES = 16 << 10;
@@ -110,6 +113,14 @@ public final class SoakBenchCommand implements Callable<Integer> {
                     + " sending them. This is many times faster.")
     boolean offline;
 
+    @Option(
+            names = "--singles",
+            paramLabel = "N",
+            defaultValue = "20000",
+            description =
+                    "Number of single appends with which the use of the disk is measured, or 0 to leave that out (default: ${DEFAULT-VALUE}).")
+    int singles;
+
     @Option(names = "--json", paramLabel = "FILE", description = "Also write the results to this JSON file.")
     @Nullable
     Path json;
@@ -146,21 +157,16 @@ public final class SoakBenchCommand implements Callable<Integer> {
         if (machine.fileSystem().equals("tmpfs")) {
             report.note(directory + " is in memory, where a sync costs nothing; name a disk with --dir");
         }
-        int code = ExitCode.OK;
-        LocalCluster cluster = BenchFiles.createCluster(
-                directory, _ -> LocalCluster.Settings.ofNodes(1).heap(heap));
-        try (ThrowawayCluster throwaway = new ThrowawayCluster(cluster, false)) {
-            try {
-                measure(throwaway, plan, report);
-                throwaway.done();
-            } catch (IOException | WalnutException e) {
-                if (throwaway.interrupted()) {
-                    return ExitCode.FAILURE; // the signal decides the exit code
-                }
-                report.note("the run ended early: " + e.getMessage());
-                report.note("the output of the node is kept in " + cluster.directory());
-                code = ExitCode.FAILURE;
+        Outcome outcome = onNewNode(report, false, throwaway -> {
+            try (SoakBench bench = new SoakBench(throwaway, plan, report)) {
+                bench.run();
             }
+        });
+        if (outcome == Outcome.DONE && singles > 0) {
+            outcome = onNewNode(report, true, throwaway -> measureSpace(throwaway.cluster(), report));
+        }
+        if (outcome == Outcome.INTERRUPTED) {
+            return ExitCode.FAILURE; // the signal decides the exit code
         }
         report.end();
         if (json != null) {
@@ -169,15 +175,52 @@ public final class SoakBenchCommand implements Callable<Integer> {
         if (plot != null && !report.curves().isEmpty()) {
             plot.drawCurves("records", report.curves());
         }
-        return code;
+        return outcome == Outcome.DONE ? ExitCode.OK : ExitCode.FAILURE;
     }
 
-    private static void measure(ThrowawayCluster throwaway, SoakPlan plan, SoakReport report)
+    private enum Outcome {
+        DONE,
+        FAILED,
+        INTERRUPTED
+    }
+
+    private interface Measurement {
+        void run(ThrowawayCluster node) throws IOException, InterruptedException;
+    }
+
+    private Outcome onNewNode(SoakReport report, boolean archives, Measurement measurement)
             throws IOException, InterruptedException {
-        throwaway.guard(throwaway.cluster()::start);
-        throwaway.cluster().awaitReady(LocalCluster.START_TIMEOUT);
-        try (SoakBench bench = new SoakBench(throwaway, plan, report)) {
-            bench.run();
+        LocalCluster.Settings plain = LocalCluster.Settings.ofNodes(1).heap(heap);
+        LocalCluster cluster = BenchFiles.createCluster(
+                directory,
+                own -> archives
+                        ? plain.with("tier.location", own.toAbsolutePath().toString())
+                                .with("tier.max-delay", "1s")
+                        : plain);
+        try (ThrowawayCluster throwaway = new ThrowawayCluster(cluster, false)) {
+            try {
+                throwaway.guard(cluster::start);
+                cluster.awaitReady(LocalCluster.START_TIMEOUT);
+                measurement.run(throwaway);
+                throwaway.done();
+                return Outcome.DONE;
+            } catch (IOException | WalnutException e) {
+                if (throwaway.interrupted()) {
+                    return Outcome.INTERRUPTED;
+                }
+                report.note("the run ended early: " + e.getMessage());
+                report.note("the output of the node is kept in " + cluster.directory());
+                return Outcome.FAILED;
+            }
+        }
+    }
+
+    private void measureSpace(LocalCluster cluster, SoakReport report) throws IOException, InterruptedException {
+        report.progress("measuring the use of the disk on a new node");
+        NodeLayout node = cluster.nodes().getFirst();
+        try (Walnut walnut = cluster.client().build();
+                var probe = new NodeProbe(cluster, node)) {
+            report.addSpace(new SpaceBench(walnut, node, probe, cluster.directory()).run(singles, recordBytes));
         }
     }
 
@@ -187,6 +230,7 @@ public final class SoakBenchCommand implements Callable<Integer> {
         }
         requireRange("--logs", logs, 1, MAX_LOGS);
         requireRange("--record-size", recordBytes, 1, MAX_RECORD_BYTES);
+        requireRange("--singles", singles, 0, MAX_SINGLES);
         requireRange("--tails", tails, 0, MAX_TAILS);
         if (Double.isNaN(window) || window < 0.1 || window > MAX_WINDOW_SECONDS) {
             throw wrong("--window is " + window + "; expected 0.1 to " + MAX_WINDOW_SECONDS + " seconds");

@@ -47,6 +47,7 @@ final class SoakReport {
     private final List<String> notes = new ArrayList<>();
     private @Nullable Double emptyHeapMb;
     private @Nullable Map<String, Object> tails;
+    private @Nullable Map<String, Double> space;
 
     SoakReport(Machine machine, SoakPlan plan, Output output, PrintWriter out, PrintWriter err) {
         this.machine = machine;
@@ -110,6 +111,26 @@ final class SoakReport {
         out.flush();
     }
 
+    void addSpace(SpaceBench.Figures figures) {
+        Map<String, Double> fields = new LinkedHashMap<>();
+        fields.put("single_sealed_bytes", figures.singleSealedBytes());
+        fields.put("single_backup_bytes", figures.singleBackupBytes());
+        fields.put("disk_per_live", figures.diskPerLive());
+        fields.put("rewritten_per_appended", figures.rewrittenPerAppended());
+        fields.put("rewritten_per_live", figures.rewrittenPerLive());
+        space = fields;
+        switch (output) {
+            case TABLE ->
+                out.printf(
+                        "%nA single append takes %s B in sealed segments, and %s B in a backup.%n"
+                                + "Logs with mixed retention take %s times their live bytes. The cleaner wrote %s B per appended byte, and %s B per live byte.%n",
+                        fields.values().stream().map(Figure::text).toArray());
+            case JSONL -> out.println(Output.json(fields));
+            case JSON -> {}
+        }
+        out.flush();
+    }
+
     void progress(String text) {
         err.println("walnut: " + text);
         err.flush();
@@ -138,6 +159,7 @@ final class SoakReport {
         fields.put("empty_heap_mb", emptyHeapMb);
         fields.put("stops", stops.stream().map(SoakReport::fields).toList());
         fields.put("idle_tails", tails);
+        fields.put("space", space);
         fields.put("notes", notes);
         return Output.json(fields);
     }

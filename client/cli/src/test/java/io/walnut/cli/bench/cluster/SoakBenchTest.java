@@ -90,6 +90,7 @@ class SoakBenchTest {
                         "--logs=20",
                         "--offline=" + offline,
                         "--tails=300",
+                        "--singles=" + (offline ? 0 : 2_000),
                         "--window=0.2",
                         "--dir=" + directory,
                         "--json=" + json,
@@ -108,6 +109,11 @@ class SoakBenchTest {
             }
         }
         assertThat(result.at("/idle_tails/cpu_percent_with").asDouble()).isPositive();
+        if (!offline) {
+            assertThat(result.at("/space/single_sealed_bytes").asDouble()).isBetween(100.0, 300.0);
+            assertThat(result.at("/space/single_backup_bytes").asDouble()).isBetween(100.0, 300.0);
+            assertThat(result.at("/space/disk_per_live").asDouble()).isBetween(1.0, 2.0);
+        }
         assertThat(ImageIO.read(plot.toFile())).isNotNull();
         assertThat(directory).isEmptyDirectory();
         assertThat(ProcessHandle.current().children().toList()).isSubsetOf(before);
