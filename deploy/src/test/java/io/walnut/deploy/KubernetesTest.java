@@ -237,7 +237,8 @@ class KubernetesTest {
         String export = "git -C .. archive " + FIRST_RELEASE + ":deploy/helm/walnut | tar -x -C \"$0\"";
         var _ = Shell.run(Map.of(), "", List.of("bash", "-o", "pipefail", "-c", export, directory.toString()))
                 .orThrow();
-        release.install(directory.toString(), "replicas=3", "heap=256m", "resources.requests.cpu=100m");
+        release.install(
+                directory.toString(), "image.tag=local", "replicas=3", "heap=256m", "resources.requests.cpu=100m");
         release.awaitReady(3);
         release.walnut(pod(0), "before\n", "append", "--create", LOG);
 

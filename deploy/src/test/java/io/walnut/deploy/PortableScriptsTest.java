@@ -74,6 +74,13 @@ class PortableScriptsTest {
         return scripts;
     }
 
+    /** The Kubernetes cluster for tests is made of Linux namespaces. */
+    static List<Path> portableScripts() throws IOException {
+        return scripts().stream()
+                .filter(script -> !script.startsWith("../deploy/kubernetes"))
+                .toList();
+    }
+
     private static List<String> code(Path script) throws IOException {
         return Files.readAllLines(script).stream()
                 .filter(line -> !line.strip().startsWith("#"))
@@ -81,7 +88,7 @@ class PortableScriptsTest {
     }
 
     @ParameterizedTest
-    @MethodSource("scripts")
+    @MethodSource("portableScripts")
     void aScriptUsesOnlyWhatMacOsHas(Path script) throws Exception {
         assertThat(code(script)).filteredOn(LATER_BASH.asPredicate()).isEmpty();
         if (!LINUX_ONLY.contains(script.getFileName().toString())) {
