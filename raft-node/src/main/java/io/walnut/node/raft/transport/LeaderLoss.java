@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A shorter wait for a silent leader would turn every pause into an election.
  */
-final class LeaderLoss {
+public final class LeaderLoss {
     private static final Logger LOG = LoggerFactory.getLogger(LeaderLoss.class);
     /** A process that ends may close its connections before its port. Also lets the others notice the end. */
     private static final Duration SETTLE = Duration.ofMillis(10);
@@ -32,7 +32,7 @@ final class LeaderLoss {
     private static final int ROUNDS = 3;
 
     /** The member that may have lost its leader. */
-    interface LocalMember {
+    public interface LocalMember {
         String id();
 
         long term();
@@ -71,17 +71,17 @@ final class LeaderLoss {
 
     private State state = new Idle();
 
-    LeaderLoss(LocalMember self) {
+    public LeaderLoss(LocalMember self) {
         this.self = self;
     }
 
     /** Thread-safe. The caller must see to it that {@link #step} is called afterwards. */
-    void disconnected(String member) {
+    public void disconnected(String member) {
         disconnected.add(member);
     }
 
     /** Does what is due at this time, in nanoseconds, and returns whether more steps must follow. For one thread at a time. */
-    boolean step(long now) {
+    public boolean step(long now) {
         State before = state;
         state = new Idle(); // if the step fails
         state = switch (before) {

@@ -139,6 +139,7 @@ public final class RepairWorld implements World {
                 reconnect();
                 scheduler.say(member + " is cut off.");
                 member.cutOff = true;
+                member.breakConnections();
             }
             case RECONNECT -> reconnect();
         }

@@ -13,6 +13,7 @@ import io.walnut.node.raft.storage.Damage;
 import io.walnut.node.raft.storage.LeaderRequest;
 import io.walnut.node.raft.storage.TermHistory;
 import io.walnut.node.raft.storage.WalRaftLog;
+import io.walnut.node.raft.transport.LeaderLoss;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.Eligibility;
 import io.walnut.node.raft.vote.LostEntryDetector;
@@ -98,6 +99,7 @@ final class SimulatedMember implements Consensus {
     Eligibility eligibility;
     String leader = "";
     private MaintenanceLoop jobs;
+    private LeaderLoss leaderLoss;
     private MirroredStorage disk;
     private Closer opened;
     private TermIndex applied;
@@ -124,6 +126,7 @@ final class SimulatedMember implements Consensus {
 
     void start() throws IOException {
         opened = Closer.create();
+        leaderLoss = new LeaderLoss(new ScriptedFollower(this, raft));
         detector = new LostEntryDetector(directory, environment);
         run(this::open);
     }
@@ -224,6 +227,14 @@ final class SimulatedMember implements Consensus {
         opened = null;
         leader = "";
         changesUntilPowerCut = 0;
+        breakConnections();
+    }
+
+    void breakConnections() {
+        others().stream()
+                .map(raft::member)
+                .filter(SimulatedMember::isUp)
+                .forEach(other -> other.leaderLoss.disconnected(id));
     }
 
     private void release() {
@@ -252,6 +263,9 @@ final class SimulatedMember implements Consensus {
                     log.wal().endLsn() < end,
                     " drops its log from entry " + log.wal().endLsn() + " on.");
         });
+        if (isUp()) {
+            var _ = leaderLoss.step(scheduler.nanoTime());
+        }
         return isUp() && more.get();
     }
 
