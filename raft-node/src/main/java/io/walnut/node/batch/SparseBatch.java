@@ -1,8 +1,8 @@
 package io.walnut.node.batch;
 
 import io.walnut.wal.internal.compress.Codec;
+import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.Varint;
-import io.walnut.wal.logs.gaps.LiveOffsets;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.MalformedRecordException;
@@ -46,7 +46,7 @@ public record SparseBatch(ByteBuffer stored, int crc32c) {
                 start = record.end();
             }
         } catch (MalformedRecordException e) {
-            // Valid Protobuf that the record codec does not know. Readers get the rest as it is.
+            throw new IOException("the batch at offset " + baseOffset + " is malformed: " + e.getMessage(), e);
         }
         kept.put(source.slice(start, source.limit() - start)).flip();
         int keptCrc32c = checksum(kept);

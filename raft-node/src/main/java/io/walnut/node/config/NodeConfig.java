@@ -238,9 +238,9 @@ public record NodeConfig(
         checkOrder("limits.entry-size", 2L * limits.entryBytes(), "wal.segment-size", segmentBytes);
         if (tierStore.isPresent()
                 && eraseWithin.isPositive()
-                && eraseWithin.dividedBy(2).compareTo(tier.deleteDelay()) < 0) {
+                && eraseWithin.dividedBy(4).compareTo(tier.deleteDelay()) < 0) {
             throw new ConfigException("storage.erase-within: found " + TimeSpan.print(eraseWithin)
-                    + ", expected at least twice tier.delete-delay, which is " + TimeSpan.print(tier.deleteDelay())
+                    + ", expected at least four times tier.delete-delay, which is " + TimeSpan.print(tier.deleteDelay())
                     + "; raise the first, or lower the second");
         }
     }

@@ -2,14 +2,12 @@ package io.walnut.node.pack;
 
 import io.walnut.node.batch.SparseBatch;
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.archive.BatchSummary;
-import io.walnut.wal.logs.gaps.LiveOffsets;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * A batch as the WAL stored it.
@@ -20,23 +18,14 @@ import org.slf4j.LoggerFactory;
  */
 public record ArchivedBatch(
         BatchLocation location, int crc32c, @Nullable ByteBuffer bytes) {
-    private static final Logger LOG = LoggerFactory.getLogger(ArchivedBatch.class);
 
-    /** Returns the batch without its dead records, or as it is if this node cannot decode it. */
-    ArchivedBatch withOnly(LiveOffsets live) {
+    /** Returns the batch without its dead records. Fails if this node cannot decode it. */
+    ArchivedBatch withOnly(LiveOffsets live) throws IOException {
         if (bytes == null || live.count(location) == location.count()) {
             return this;
         }
-        try {
-            SparseBatch sparse = SparseBatch.of(bytes, crc32c, location.baseOffset(), live);
-            return new ArchivedBatch(location, sparse.crc32c(), sparse.stored());
-        } catch (IOException e) {
-            LOG.warn(
-                    "archive: cannot erase the removed records of the batch at offset {}: {}",
-                    location.baseOffset(),
-                    e.getMessage());
-            return this;
-        }
+        SparseBatch sparse = SparseBatch.of(bytes, crc32c, location.baseOffset(), live);
+        return new ArchivedBatch(location, sparse.crc32c(), sparse.stored());
     }
 
     int length() {

@@ -1,19 +1,24 @@
 package io.walnut.node.pack;
 
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.BatchSummary;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.PackId;
-import io.walnut.wal.logs.gaps.LiveOffsets;
 import io.walnut.wal.logs.machine.LogStateMachine;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Encodes the batches of one log into blocks, and copies their bytes. For one thread. */
 public final class ExtentWriter {
+    private static final Logger LOG = LoggerFactory.getLogger(ExtentWriter.class);
+
     /** Without room for the header of its array, a block of 1 MiB would take two regions of a G1 heap. */
     private static final int ARRAY_HEADER_BYTES = 32;
 
@@ -22,6 +27,7 @@ public final class ExtentWriter {
     private final List<Block> blocks = new ArrayList<>();
     private long endOffset;
     private @Nullable LiveOffsets live;
+    private boolean keepsDeadRecords;
 
     private static final class Block {
         ByteBuffer bytes;
@@ -66,7 +72,7 @@ public final class ExtentWriter {
     }
 
     public void add(ArchivedBatch whole) {
-        ArchivedBatch batch = live == null ? whole : whole.withOnly(live);
+        ArchivedBatch batch = reduce(whole);
         int needed = ArchiveBlock.MAX_HEADER_BYTES + batch.length();
         Block block = blocks.isEmpty() ? null : blocks.getLast();
         if (block == null
@@ -89,6 +95,25 @@ public final class ExtentWriter {
         block.last = batch.location();
         block.batches++;
         endOffset = batch.location().endOffset();
+    }
+
+    private ArchivedBatch reduce(ArchivedBatch whole) {
+        try {
+            return live == null ? whole : whole.withOnly(live);
+        } catch (IOException e) {
+            LOG.warn(
+                    "archive: log-id={} offset={}: keeping the removed records of a batch that cannot be decoded: {}",
+                    logId,
+                    whole.location().baseOffset(),
+                    e.getMessage());
+            keepsDeadRecords = true;
+            return whole;
+        }
+    }
+
+    /** Whether {@link #withoutDeadRecords} has failed for a batch. */
+    public boolean keepsDeadRecords() {
+        return keepsDeadRecords;
     }
 
     int length() {

@@ -68,6 +68,7 @@ public final class RetentionScheduler implements AutoCloseable {
     private long restUntilNanos;
     private long waitedNanos;
     private long deadlineRounds;
+    private final Map<Long, Long> failedUntilNanos = new HashMap<>();
 
     /**
      * Starts the threads.
@@ -180,12 +181,26 @@ public final class RetentionScheduler implements AutoCloseable {
         }
     }
 
-    /** These compactions do not rest. They include the newest records, as Kafka closes its active segment for them. */
+    /** These compactions rest only after a failure. They include the newest records, as Kafka closes its active segment for them. */
     private void keepDeadlines() {
         if (++deadlineRounds % (1 + pages.index().size() / LOGS_PER_SEARCH) == 0) {
+            failedUntilNanos.values().removeIf(until -> environment.nanoTime() - until >= 0);
             for (long logId : CompactionDeadlines.due(pages.index(), clock.millis())) {
-                asLeader(() -> compactNow(logId, false));
+                if (!failedUntilNanos.containsKey(logId)) {
+                    asLeader(() -> keepDeadline(logId));
+                }
             }
+        }
+    }
+
+    private void keepDeadline(long logId) {
+        long begin = environment.nanoTime();
+        try {
+            compactNow(logId, false);
+        } catch (UncheckedIOException e) {
+            long end = environment.nanoTime();
+            failedUntilNanos.put(logId, end + REST * Math.max(EVERY.toNanos(), end - begin));
+            throw e;
         }
     }
 

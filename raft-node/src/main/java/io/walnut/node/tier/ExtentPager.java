@@ -1,6 +1,7 @@
 package io.walnut.node.tier;
 
 import io.walnut.node.config.TierConfig;
+import io.walnut.node.read.AcceptedLossException;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.machine.PagePlanner;
@@ -26,7 +27,7 @@ final class ExtentPager {
             Optional<Command> command =
                     member.isFull() ? Optional.empty() : planner.next(member.extents(), round.nowMs());
             if (command.isEmpty()) {
-                if (planner.failure().isPresent()) {
+                if (planner.failure().isPresent() && !(planner.failure().get() instanceof AcceptedLossException)) {
                     throw planner.failure().get();
                 }
                 return false;

@@ -104,6 +104,7 @@ final class PackRewriter {
     private void findDue(TierMember.Round round) {
         if (search == null && round.isAfter(searchedMs, config.pause(SEARCH_INTERVALS))) {
             searchedMs = round.nowMs();
+            reportLatePacks(round);
             search = new ExtentSearch(duePacks(member.index().archive(), round));
             searchedPacks = search.found().size();
         }
@@ -145,8 +146,24 @@ final class PackRewriter {
         }
     }
 
+    /** After the rewrite, the sweeper needs a quarter of the deadline, one delete delay, and another one if the leader changes. */
+    private void reportLatePacks(TierMember.Round round) {
+        if (config.eraseWithin().isPositive()) {
+            long allowedMs = config.eraseWithin().toMillis() / 4 * 3
+                    - 2 * config.deleteDelay().toMillis();
+            problems.report(
+                    ERASE,
+                    member.index().archive().packsWithDeadBytes().stream()
+                            .filter(usage -> !usage.isUnused()
+                                    && usage.pack().history().equals(round.history())
+                                    && usage.hasWaited(allowedMs, round.nowMs()))
+                            .findFirst()
+                            .map(late -> new IOException(late.pack().name()
+                                    + " should have been rewritten by now; raise storage.erase-within if this lasts")));
+        }
+    }
+
     private List<PackId> duePacks(ArchiveIndex index, TierMember.Round round) {
-        // A quarter of the deadline is for waiting, a quarter for rewriting, and the rest for the delete delay.
         long deadlineMs = config.eraseWithin().isZero()
                 ? Long.MAX_VALUE
                 : config.eraseWithin().toMillis();
@@ -157,18 +174,11 @@ final class PackRewriter {
                         && usage.pack().id().compareTo(searchedTo) > 0)
                 .filter(usage -> usage.hasWaited(
                         Math.min(
-                                deadlineMs / 4,
+                                deadlineMs / 8,
                                 delayMs * (2 * usage.liveBytes() < usage.pack().bytes() ? 1 : DELAYS_IF_MOSTLY_LIVE)),
                         round.nowMs()))
                 .limit(PACKS_PER_SEARCH)
                 .toList();
-        problems.report(
-                ERASE,
-                partlyDead.stream()
-                        .filter(usage -> usage.hasWaited(deadlineMs - delayMs, round.nowMs()))
-                        .findFirst()
-                        .map(late -> new IOException(late.pack().name()
-                                + " should have been rewritten by now; raise storage.erase-within if this lasts")));
         return Stream.of(
                         partlyDead.stream().map(PackUsage::pack),
                         problems.damagedPacks().stream(),
@@ -230,6 +240,8 @@ final class PackRewriter {
                 copies.getLast().addAll(blocks);
             }
         }
+        // The old pack then stays partly dead, which raises the alarm.
+        copies.removeIf(copy -> config.eraseWithin().isPositive() && copy.keepsDeadRecords());
         return copies;
     }
 }

@@ -35,7 +35,10 @@ final class PackSweeper {
     /** A larger folder is listed in another thread, while archiving goes on. */
     private static final int PACKS_LISTED_AT_ONCE = 2_000;
 
+    /** For each of {@code tier.uploads}, so that deletions outpace uploads and rewrites together. */
     private static final int DELETES_PER_STEP = 16;
+
+    private static final String DELETE_IN_TIME = "delete unused packs in time";
 
     /** A later listing finds the objects beyond this number. */
     private static final int MAX_QUEUED = PackListing.MAX_NAMES;
@@ -58,6 +61,7 @@ final class PackSweeper {
 
     private long sweptMs;
     private long listedMs;
+    private long queueEmptyMs;
     private long listedTerm = -1;
     private boolean hasMoreStrays;
     private @Nullable Future<PackListing> listing;
@@ -76,6 +80,7 @@ final class PackSweeper {
 
     /** Returns whether there is more to delete. */
     boolean step(TierMember.Round round) throws IOException {
+        reportLatePacks(round);
         list(round);
         if (round.term() != listedTerm) {
             return false; // the listing may show a copy of the cluster
@@ -91,7 +96,7 @@ final class PackSweeper {
             deletable.clear();
             hasMoreStrays = false;
         }
-        for (int left = DELETES_PER_STEP; left > 0 && !deletable.isEmpty(); left--) {
+        for (int left = DELETES_PER_STEP * config.uploads(); left > 0 && !deletable.isEmpty(); left--) {
             var next = deletable.pollFirstEntry();
             deletable.put(next.getKey(), next.getValue()); // if the store refuses this one, the others come first
             store.delete(Pack.prefix(round.history()) + next.getKey(), next.getValue());
@@ -100,8 +105,35 @@ final class PackSweeper {
         return !deletable.isEmpty();
     }
 
+    private void reportLatePacks(TierMember.Round round) {
+        long allowedMs = config.eraseWithin().toMillis() / 8;
+        if ((deletable.isEmpty() && !hasMoreStrays) || round.term() != listedTerm) {
+            queueEmptyMs = round.nowMs();
+        }
+        if (allowedMs > 0
+                && (round.nowMs() - queueEmptyMs > allowedMs
+                        || index().expiredPacks(
+                                        round.nowMs(), config.deleteDelay().toMillis() + allowedMs)
+                                .findAny()
+                                .isPresent())) {
+            problems.failed(
+                    DELETE_IN_TIME, new IOException("deletions are behind; raise storage.erase-within if this lasts"));
+        } else {
+            problems.ended(DELETE_IN_TIME);
+        }
+    }
+
+    private void cancelListing() {
+        if (listing != null) {
+            listing.cancel(true);
+            listing = null;
+        }
+    }
+
     /** Leaves the alarm to the next leader, which lists the store before it deletes. */
     void resign() {
+        cancelListing();
+        problems.ended(DELETE_IN_TIME);
         listedTerm = -1;
         problems.foreignMark("");
         problems.foreignPack("");
@@ -166,6 +198,9 @@ final class PackSweeper {
 
     /** Lists the folder in each term, and again from time to time, because the upload of a deposed leader may arrive at any time. */
     private void list(TierMember.Round round) throws IOException {
+        if (listingTerm != round.term()) {
+            cancelListing();
+        }
         if (listing == null
                 && (round.term() != listedTerm
                         || round.isAfter(listedMs, listPause())
@@ -180,11 +215,9 @@ final class PackSweeper {
         Future<PackListing> running = listing;
         if (running != null && running.isDone()) {
             listing = null;
-            if (listingTerm == round.term()) {
-                findStrays(round, PackStore.await(running));
-                listedTerm = round.term();
-                listedMs = round.nowMs();
-            }
+            findStrays(round, PackStore.await(running));
+            listedTerm = round.term();
+            listedMs = round.nowMs();
         }
     }
 
@@ -196,7 +229,7 @@ final class PackSweeper {
                 : Comparators.max(usual, Duration.ofMillis(100L * index().packCount()));
         return config.eraseWithin().isZero()
                 ? pause
-                : Comparators.min(pause, config.eraseWithin().dividedBy(4));
+                : Comparators.min(pause, config.eraseWithin().dividedBy(16));
     }
 
     /** Judges by the present state and lineage, because packs may have been added during the listing. */

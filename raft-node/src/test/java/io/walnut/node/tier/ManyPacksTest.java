@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The leader's work with extents in pages, several uploads at a time, and a deadline for erasure. */
 class ManyPacksTest {
-    private static final Duration DEADLINE = TierSimulation.DELETE_DELAY.multipliedBy(3);
+    private static final Duration DEADLINE = TierSimulation.DELETE_DELAY.multipliedBy(4);
     private static final TierConfig CONFIG = TierSimulation.config(4096, 256, DEADLINE, 3, 0);
 
     private final TierSimulation sim = new TierSimulation(CONFIG);

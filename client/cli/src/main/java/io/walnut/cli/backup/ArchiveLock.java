@@ -6,10 +6,12 @@ import io.walnut.node.objects.CorruptObjectException;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.task.CriticalSection;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.UUID;
+import java.util.function.Consumer;
 
 /**
  * Keeps a prune from deleting blocks that a running backup relies on. Each side first writes a lock and then looks for one of the
@@ -77,6 +79,22 @@ final class ArchiveLock implements AutoCloseable {
         }
         if (age.abs().compareTo(RENEW) > 0) {
             renewed = write();
+        }
+    }
+
+    /** Lists a folder, which can take longer than the lock is valid. */
+    void list(String folder, Consumer<String> names) throws IOException {
+        try {
+            location.list(folder, found -> {
+                names.accept(found);
+                try {
+                    keep();
+                } catch (IOException e) {
+                    throw new UncheckedIOException(e);
+                }
+            });
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
         }
     }
 

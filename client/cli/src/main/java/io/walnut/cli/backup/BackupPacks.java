@@ -12,10 +12,12 @@ import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
@@ -32,6 +34,9 @@ final class BackupPacks implements ObjectStore {
             .maximumSize(CACHED_BLOCKS)
             .build();
 
+    /** The packs that the chosen backups have in blocks. Those are what {@code verify} checks for them. */
+    private final Set<String> inChosenBlocks = new HashSet<>();
+
     private @Nullable PackIds whole; // guarded by this
     private boolean searchedAll; // guarded by this, as is byFileName
 
@@ -40,6 +45,13 @@ final class BackupPacks implements ObjectStore {
         this.archive = archive;
         backups.forEach(backup ->
                 backup.packs().forEach(pack -> byFileName.put(pack.id().fileName(), pack)));
+        inChosenBlocks.addAll(byFileName.keySet());
+    }
+
+    /** For a caller that has listed the {@link PackObjects}. */
+    BackupPacks(Archive archive, PackIds whole) {
+        this.archive = archive;
+        this.whole = whole;
     }
 
     private synchronized Backup.@Nullable StoredPack find(String fileName) throws IOException {
@@ -66,9 +78,10 @@ final class BackupPacks implements ObjectStore {
     }
 
     boolean has(Pack pack) throws IOException {
-        if (isWhole(pack.id().fileName())) {
-            return true;
-        }
+        return isWhole(pack.id().fileName()) || hasBlocks(pack);
+    }
+
+    boolean hasBlocks(Pack pack) throws IOException {
         Backup.StoredPack stored = find(pack.id().fileName());
         return stored != null && stored.matches(pack);
     }
@@ -97,7 +110,13 @@ final class BackupPacks implements ObjectStore {
     /** Reads and verifies a whole pack that some backup {@link #has}. */
     byte[] read(Pack pack) throws IOException, InterruptedException {
         if (isWhole(pack.id().fileName())) {
-            return new PackObjects(archive).read(pack);
+            try {
+                return new PackObjects(archive).read(pack);
+            } catch (DamagedBackupException e) {
+                if (!hasBlocks(pack)) {
+                    throw e;
+                }
+            }
         }
         List<String> hashes = Objects.requireNonNull(find(pack.id().fileName())).blocks();
         byte[] bytes = new byte[pack.bytes()];
@@ -115,7 +134,7 @@ final class BackupPacks implements ObjectStore {
     @Override
     public byte[] get(String name, long offset, int length) throws IOException {
         String fileName = name.substring(name.lastIndexOf('/') + 1);
-        if (isWhole(fileName)) {
+        if (!inChosenBlocks.contains(fileName) && isWhole(fileName)) {
             return archive.location().get(PackObjects.FOLDER + "/" + fileName, offset, length);
         }
         Backup.StoredPack pack = find(fileName);

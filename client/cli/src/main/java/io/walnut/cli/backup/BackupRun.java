@@ -48,6 +48,7 @@ final class BackupRun implements AutoCloseable {
 
     private final Archive archive;
     private final ArchiveLock lock;
+    private final boolean full;
     private final BackupPacks earlierPacks;
     private final Queue<Pack> lostPacks = new ConcurrentLinkedQueue<>();
     private final Map<String, Backup.Stored> byStamp = new HashMap<>();
@@ -61,12 +62,15 @@ final class BackupRun implements AutoCloseable {
     /** @param full whether to copy and store everything again, which replaces damaged blocks */
     BackupRun(Archive archive, boolean full) throws IOException {
         this.archive = archive;
-        this.earlierPacks = new BackupPacks(archive, List.of());
+        this.full = full;
         this.lock = new ArchiveLock(archive.location(), ArchiveLock.CREATE, archive.clock());
         try {
-            this.wholePacks = full ? new PackIds() : new PackObjects(archive).list();
+            var present = new PackIds();
+            lock.list(PackObjects.FOLDER, name -> PackId.parse(name).ifPresent(present::add));
+            this.earlierPacks = new BackupPacks(archive, present);
+            this.wholePacks = full ? new PackIds() : present;
             if (!full) {
-                blocks.addAll(archive.location().list(Archive.BLOCKS));
+                lock.list(Archive.BLOCKS, blocks::add);
             }
             List<BackupId> ids = archive.ids();
             for (BackupId id : ids.subList(Math.max(0, ids.size() - RECENT), ids.size())) {
@@ -262,7 +266,8 @@ final class BackupRun implements AutoCloseable {
                 lock.keep();
                 archive.location().put(PackObjects.name(pack.id()), bytes);
                 wholePacks.add(pack.id());
-            } else {
+            }
+            if (!storesWhole || (full && earlierPacks.hasBlocks(pack))) {
                 knownPacks.put(
                         pack.id(),
                         new Backup.StoredPack(

@@ -128,6 +128,7 @@ public final class PackCopies implements AutoCloseable {
         for (int at = 0; at < content.length; at += VERIFY_BYTES) {
             byte[] stored = target.get(name, at, VERIFY_BYTES);
             if (!Arrays.equals(stored, 0, stored.length, content, at, Math.min(content.length, at + VERIFY_BYTES))) {
+                target.delete(name); // a later attempt would take it for verified
                 throw new IOException(target + " returns other bytes for " + name
                         + " than were stored; check the store, and try again");
             }

@@ -66,7 +66,7 @@ record PackObjects(Archive archive) {
     Supplier<Stream<String>> unusedBy(List<BackupId> kept, ArchiveLock lock) throws IOException, InterruptedException {
         var present = new PackIds();
         List<String> unfinished = new ArrayList<>();
-        archive.location().list(FOLDER, name -> {
+        lock.list(FOLDER, name -> {
             PackId.parse(name).ifPresent(present::add);
             if (name.matches("[0-9a-f-]+\\.pack\\.\\d+\\.tmp")) {
                 unfinished.add(FOLDER + "/" + name);

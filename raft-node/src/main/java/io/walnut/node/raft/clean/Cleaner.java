@@ -47,6 +47,7 @@ public final class Cleaner {
     private final AtomicLong freed = new AtomicLong();
     private final AtomicLong written = new AtomicLong();
     private long rewrites;
+    private long undecodable;
 
     /**
      * Adjacent segments that become one.
@@ -87,6 +88,11 @@ public final class Cleaner {
     /** Returns the number of segments written since the start. Snapshots link to the old files until they are replaced. */
     public long rewrites() {
         return rewrites;
+    }
+
+    /** Returns the sum of {@link LiveBatches#undecodable} since the start. */
+    public long undecodable() {
+        return undecodable;
     }
 
     // ---- measuring
@@ -241,7 +247,13 @@ public final class Cleaner {
         // Repairs come first.
         for (int i = 0; i == done.size() && i < runs.size() && store.damage().findings() == findings; i++) {
             LsnRange run = runs.get(i).lsns;
-            copy.write(run, live, live.counts().get(i), snapshot).ifPresent(content -> done.put(run, content));
+            long before = live.undecodable();
+            copy.write(run, live, live.counts().get(i), snapshot)
+                    .map(content -> live.undecodable() == before
+                            ? content
+                            : new Content(Content.UNKNOWN, content.estimatedBytes()))
+                    .ifPresent(content -> done.put(run, content));
+            undecodable += live.undecodable() - before;
         }
         Map<Part, Long> stamps = store.wal().sealedFiles().stamps();
         if (shrinks % 2 == 0

@@ -5,10 +5,10 @@ import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalRecord;
+import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.command.BatchReader;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.ReducedEntry;
-import io.walnut.wal.logs.gaps.LiveOffsets;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
@@ -21,12 +21,16 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The live records of some entries at one moment, from which it makes {@link ReducedEntry reduced entries}. Unlike {@link LiveEntries}, it
  * does not follow later commands. It takes a few bytes for each batch. For one thread.
  */
 public final class LiveBatches {
+    private static final Logger LOG = LoggerFactory.getLogger(LiveBatches.class);
+
     /** About this many batches are sorted at a time. */
     static final int WINDOW = 500_000;
 
@@ -36,6 +40,8 @@ public final class LiveBatches {
 
     /** The {@link #place} of each batch. */
     private final OffsetRanges places;
+
+    private long undecodable;
 
     /** The batches of one log that also have dead records, in order. */
     private static final class PartlyLive {
@@ -104,6 +110,11 @@ public final class LiveBatches {
         return Math.multiplyExact(lsn - baseLsn, 1L << ReducedEntry.SLOT_BITS) + slot;
     }
 
+    /** Returns how many batches have kept their dead records so far, as when this node lacks their codec. */
+    long undecodable() {
+        return undecodable;
+    }
+
     /** Returns a count for each of the ranges. */
     List<LiveCount> counts() {
         return counts;
@@ -151,8 +162,8 @@ public final class LiveBatches {
                 : Optional.empty();
     }
 
-    /** Returns null if the slot has no dead record. */
-    private @Nullable AppendItem reduce(AppendItem item, long place) throws IOException {
+    /** Returns null if the slot stays as it is. */
+    private @Nullable AppendItem reduce(AppendItem item, long place) {
         if (places.next(place) != place) {
             return item.logId() == ReducedEntry.REMOVED.logId() ? null : ReducedEntry.REMOVED;
         }
@@ -161,7 +172,18 @@ public final class LiveBatches {
         if (log == null || at < 0) {
             return null;
         }
-        SparseBatch sparse = SparseBatch.of(item.bytes(), item.crc32c(), log.baseOffsets[at], log.offsets);
-        return ReducedEntry.batch(item.logId(), item.count(), sparse.crc32c(), sparse.stored());
+        try {
+            SparseBatch sparse = SparseBatch.of(item.bytes(), item.crc32c(), log.baseOffsets[at], log.offsets);
+            return ReducedEntry.batch(item.logId(), item.count(), sparse.crc32c(), sparse.stored());
+        } catch (IOException e) {
+            if (undecodable++ == 0) {
+                LOG.warn(
+                        "log-id={} offset={}: keeping the removed records of a batch that cannot be decoded: {}",
+                        item.logId(),
+                        log.baseOffsets[at],
+                        e.getMessage());
+            }
+            return null;
+        }
     }
 }

@@ -4,12 +4,16 @@ import io.walnut.node.raft.repair.StorageMaintenance.Place;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.archive.PagedExtents;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.TreeMap;
 
 /** Finds the records of named logs that lie in damaged entries. Reads only the parts of the index around those entries. */
@@ -22,6 +26,9 @@ final class DamagedRecords {
     private final NavigableMap<Start, Place> places =
             new TreeMap<>(Comparator.comparingLong(Start::logId).thenComparingLong(Start::offset));
     private final int limit;
+
+    /** The entry of each damaged page of the archive. */
+    private final Map<Long, Long> pageLsns = new HashMap<>();
 
     private DamagedRecords(int limit) {
         this.limit = limit;
@@ -40,12 +47,29 @@ final class DamagedRecords {
             });
             from = damaged.next(to);
         }
+        if (!result.pageLsns.isEmpty()) {
+            index.archive().eachInPages(result.pageLsns.keySet(), (log, paged) -> result.addArchived(log, paged, lost));
+        }
         return List.copyOf(result.places.values());
+    }
+
+    /** Without their page, archived records cannot be found. */
+    private void addArchived(LogInfo log, PagedExtents paged, OffsetRanges lost) {
+        long lsn = Objects.requireNonNull(pageLsns.get(paged.page()));
+        long from = Math.max(log.startOffset(), paged.fromOffset());
+        if (places.size() < limit) {
+            places.put(
+                    new Start(log.id(), from),
+                    new Place(new LsnRange(lsn, lsn + 1), log.name(), from, paged.toOffset(), lost.skip(lsn) > lsn));
+        }
     }
 
     /** The batches of one log arrive in order, so a batch can only extend the place before it. */
     private void add(LogInfo log, BatchLocation batch, boolean lost) {
         long from = Math.max(log.startOffset(), batch.baseOffset());
+        if (log.name().equals(LogName.ARCHIVE_PAGES) && pageLsns.size() < limit) {
+            pageLsns.put(from, batch.lsn());
+        }
         Start start = new Start(log.id(), from);
         Map.Entry<Start, Place> before = places.lowerEntry(start);
         if (before != null

@@ -5,11 +5,13 @@ import static io.walnut.node.raft.repair.JobClock.SECOND;
 import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.raft.clean.Cleaner;
 import io.walnut.node.raft.clean.MemberStore;
+import io.walnut.node.raft.clean.ProgressFile;
 import io.walnut.wal.SealedFiles.Part;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,6 +24,9 @@ final class ErasureJob implements Job {
     private static final Logger LOG = LoggerFactory.getLogger(ErasureJob.class);
     private static final int PASSES = 4;
     private static final long RETRY_EVERY = 30 * SECOND;
+
+    /** Appends stop below one free segment, and a backup or a snapshot transfer can keep the replaced files for long. */
+    private static final int LEAST_FREE_SEGMENTS = 3;
 
     private enum State {
         WAITING,
@@ -49,10 +54,14 @@ final class ErasureJob implements Job {
 
     private long bytesPerSecond;
     private boolean skippedDamage;
+    private long undecodable;
     private String obstacle = "";
 
     /** When the last complete pass began. */
     private volatile long erasedUpTo;
+
+    /** Keeps that time, so that restarts do not put off the alarm. */
+    private final ProgressFile file;
 
     ErasureJob(MemberStore store, JobClock clock, Cleaner cleaner) {
         this.store = store;
@@ -60,6 +69,16 @@ final class ErasureJob implements Job {
         this.cleaner = cleaner;
         this.period = store.eraseWithin().toNanos() / PASSES;
         this.stepAt = Math.min(RETRY_EVERY, period / 2);
+        this.file = new ProgressFile(store.directory().resolve("erased"));
+        if (period > 0) {
+            long[] saved = file.read();
+            if (saved.length == 0) {
+                file.write(clock.epochMs(0));
+            } else {
+                erasedUpTo =
+                        Math.clamp(TimeUnit.MILLISECONDS.toNanos(saved[0] - clock.epochMs(0)), -PASSES * period, 0);
+            }
+        }
     }
 
     @Override
@@ -100,6 +119,7 @@ final class ErasureJob implements Job {
         beganAt = now;
         shrinks = store.log().shrinks();
         skippedDamage = false;
+        undecodable = cleaner.undecodable();
         fromLsn = 0;
         toLsn = applied + 1;
         toLsn = remaining().stream().mapToLong(part -> part.lsns().to()).max().orElse(0);
@@ -120,6 +140,14 @@ final class ErasureJob implements Job {
         List<Part> parts = remaining();
         if (parts.isEmpty()) {
             return State.RELEASING;
+        }
+        if (store.pressure().freeBytes().getAsLong() < LEAST_FREE_SEGMENTS * store.segmentBytes()) {
+            obstacle = "its disk has less free space than " + LEAST_FREE_SEGMENTS + " segments";
+            return State.REWRITING;
+        }
+        if (store.log().catchingUp().isAnyCatchingUp()) {
+            obstacle = "another member is catching up from a snapshot, and would have to begin again";
+            return State.REWRITING;
         }
         long end = Math.min(
                 store.applied() + 1,
@@ -154,6 +182,10 @@ final class ErasureJob implements Job {
             obstacle = "its log is damaged; see 'walnut cluster damage'";
             return State.WAITING;
         }
+        if (cleaner.undecodable() != undecodable) {
+            obstacle = "a batch cannot be decoded; an earlier warning names it";
+            return State.WAITING;
+        }
         var files = new ReplacedSegments(store.directory());
         files.deleteQuarantined();
         Optional<Path> left = files.findAny();
@@ -168,6 +200,7 @@ final class ErasureJob implements Job {
                 toLsn);
         obstacle = "";
         erasedUpTo = beganAt;
+        file.write(clock.epochMs(beganAt));
         return State.WAITING;
     }
 

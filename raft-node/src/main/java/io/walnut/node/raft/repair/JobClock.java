@@ -27,6 +27,11 @@ final class JobClock {
         return environment.nanoTime() - started;
     }
 
+    /** Returns a time of {@link #now} as milliseconds since the epoch, which outlast a restart. */
+    long epochMs(long time) {
+        return environment.millis() - TimeUnit.NANOSECONDS.toMillis(now() - time);
+    }
+
     /** Limits reads to {@code rate} bytes per second. */
     void pace(int bytes, long rate) {
         pacedUntil = Math.max(pacedUntil, now() - SECOND / 10) + bytes * SECOND / rate;

@@ -91,13 +91,21 @@ public final class FollowerRetention {
         return cancelled.contains(follower);
     }
 
-    /** Returns the first entry to keep, or {@link Long#MAX_VALUE} if no follower needs any. */
-    long firstKept() {
+    /** Whether a follower gets a snapshot or the entries after it, and makes progress. */
+    public boolean isAnyCatchingUp() {
+        return catchingUp().findAny().isPresent();
+    }
+
+    private Stream<Long> catchingUp() {
         long now = nanoTime.getAsLong();
-        Stream<Long> catchingUp = followers.values().stream()
+        return followers.values().stream()
                 .filter(follower -> now - follower.sinceNanos < LIMIT.toNanos())
                 .map(Follower::index);
-        return Stream.concat(catchingUp, standbyIndexes.stream().filter(index -> index > lastUnsendable.get()))
+    }
+
+    /** Returns the first entry to keep, or {@link Long#MAX_VALUE} if no follower needs any. */
+    long firstKept() {
+        return Stream.concat(catchingUp(), standbyIndexes.stream().filter(index -> index > lastUnsendable.get()))
                 .mapToLong(index -> index + 1)
                 .min()
                 .orElse(Long.MAX_VALUE);

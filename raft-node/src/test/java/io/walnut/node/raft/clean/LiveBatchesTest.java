@@ -157,6 +157,21 @@ class LiveBatchesTest {
         assertThat(errors).isPositive();
     }
 
+    @Test
+    void aBatchThatCannotBeDecodedStaysWholeAndIsCounted() throws Exception {
+        appendTwoAndTrimOne("0a024b4c" + "0a03120162"); // the first has a Protobuf group
+        var live = new LiveBatches(index, List.of(new LsnRange(0, whole.size())), 1);
+
+        assertThat(live.reduce(whole.get(4), 5)).isSameAs(whole.get(4));
+        assertThat(live.undecodable()).isOne();
+    }
+
+    private void appendTwoAndTrimOne(String hex) {
+        ByteBuffer bytes = ByteBuffer.wrap(HexFormat.of().parseHex(hex));
+        apply(new Command.Append(0, List.of(ReducedEntry.batch(1, 2, PackWriter.crc32c(bytes), bytes))));
+        apply(new Command.Trim("log1", 1, 1));
+    }
+
     private void apply(Command command) {
         long lsn = whole.size();
         LogEntryProto.Builder entry = LogEntryProto.newBuilder().setTerm(1).setIndex(lsn);

@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -120,6 +121,48 @@ class MaintenanceLoopTest {
         n1.start();
         assertThat(n1.votingRule()).isEqualTo(VotingRule.DAMAGED_LOG);
         world.finish();
+    }
+
+    @Test
+    void erasingWaitsForFreeSpaceAndItsAlarmOutlastsARestart() throws IOException {
+        n1.eraseWithin = Duration.ofMinutes(4);
+        n1.freeBytes = 2 * n1.store.segmentBytes();
+        restartAsLeader();
+        assertThat(isErasureOverdueAfterThreeMinutes()).isTrue();
+
+        restartAsLeader();
+        assertThat(n1.maintenance.isErasureOverdue()).isTrue();
+
+        n1.freeBytes = Long.MAX_VALUE;
+        assertThat(isErasureOverdueAfterThreeMinutes()).isFalse();
+    }
+
+    @Test
+    void erasingWaitsForAMemberThatGetsASnapshot() throws IOException {
+        n1.eraseWithin = Duration.ofMinutes(4);
+        restartAsLeader();
+        n1.log.catchingUp().began(RaftPeerId.valueOf("n3"), 1);
+        assertThat(isErasureOverdueAfterThreeMinutes()).isTrue();
+
+        n1.log.catchingUp().ended(RaftPeerId.valueOf("n3"));
+        assertThat(isErasureOverdueAfterThreeMinutes()).isFalse();
+    }
+
+    private void restartAsLeader() throws IOException {
+        n1.crash();
+        n1.start();
+        world.raft.stand(n1);
+        world.raft.replicate(Integer.MAX_VALUE);
+    }
+
+    private boolean isErasureOverdueAfterThreeMinutes() throws IOException {
+        for (int i = 0; i < 36; i++) {
+            scheduler.jump(Duration.ofSeconds(5));
+            while (n1.stepJob()) {
+                scheduler.jump(Duration.ofMillis(10));
+            }
+        }
+        return n1.maintenance.isErasureOverdue();
     }
 
     private void commitAnother() throws IOException {

@@ -83,6 +83,7 @@ final class SimulatedMember implements Consensus {
     private final long heapBatches;
 
     boolean cutOff;
+    long freeBytes = Long.MAX_VALUE;
     Duration eraseWithin = Duration.ZERO;
     /** If positive, the power fails at this change of the WAL's files, counted from now. */
     int changesUntilPowerCut;
@@ -169,7 +170,7 @@ final class SimulatedMember implements Consensus {
                 directory,
                 SEGMENT_BYTES,
                 () -> "",
-                new SpacePressure(state, () -> Long.MAX_VALUE, SEGMENT_BYTES),
+                new SpacePressure(state, () -> freeBytes, SEGMENT_BYTES),
                 eraseWithin);
         jobs = maintenance.attach(store, environment);
     }

@@ -119,9 +119,9 @@ class GroupLeaderTest {
     @Test
     void refusedPartitionsAreReportedWithTheHeapThatTheyNeed() {
         HeapGuard guard = new HeapGuard(
-                group.logs().pages()::index, config, 2 << 20, new NodeMetrics().heapRefused, Environment.system());
+                group.logs().pages()::index, config, 44 << 20, new NodeMetrics().heapRefused, Environment.system());
         assertThatThrownBy(() -> guard.check(new Command.CreateSeries(0, "topic", 50_000, Map.of(), "")))
-                .hasMessageContaining("its limit is 1.2 MiB")
+                .hasMessageContaining("its limit is 10.0 MiB")
                 .hasMessageFindingMatch("need another [1-9][0-9.]+ MiB; use fewer partitions");
     }
 

@@ -1,7 +1,7 @@
 package io.walnut.wal.logs.index;
 
 import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.gaps.LiveOffsets;
+import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayList;
 import java.util.Arrays;

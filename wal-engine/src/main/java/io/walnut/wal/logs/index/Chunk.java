@@ -1,9 +1,9 @@
 package io.walnut.wal.logs.index;
 
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Varint;
-import io.walnut.wal.logs.gaps.LiveOffsets;
 import java.util.function.Predicate;
 
 /**

@@ -1,6 +1,6 @@
 package io.walnut.wal.logs.index;
 
-import io.walnut.wal.logs.gaps.LiveOffsets;
+import io.walnut.wal.logs.LiveOffsets;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;

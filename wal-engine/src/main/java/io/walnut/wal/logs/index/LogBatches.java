@@ -1,12 +1,12 @@
 package io.walnut.wal.logs.index;
 
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.Compaction;
-import io.walnut.wal.logs.gaps.LiveOffsets;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.index.FiledBatches.Counted;
 import io.walnut.wal.logs.index.FiledBatches.Removal;

@@ -1,10 +1,10 @@
 package io.walnut.wal.logs.index;
 
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.BatchSummary;
-import io.walnut.wal.logs.gaps.LiveOffsets;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;

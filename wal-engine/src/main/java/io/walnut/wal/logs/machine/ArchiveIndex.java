@@ -2,6 +2,7 @@ package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.HeapUsage;
+import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Rewinds;
@@ -26,7 +27,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -88,7 +91,7 @@ public final class ArchiveIndex {
     }
 
     PackTable.Saved save() {
-        return new PackTable.Saved(table.barred(), table.all(), pages.dropped(Integer.MAX_VALUE));
+        return new PackTable.Saved(table.barred(), table.all(), pages.dropped(Integer.MAX_VALUE, Set.of()));
     }
 
     void restore(PackTable.Saved saved) {
@@ -165,6 +168,17 @@ public final class ArchiveIndex {
     public Extents extents(long logId) {
         LogState log = index.byId.get(logId);
         return log == null ? Extents.NONE : log.archived();
+    }
+
+    /** Passes on the ranges whose extents are in these pages. Looks at all logs. */
+    public void eachInPages(Set<Long> numbers, BiConsumer<LogInfo, PagedExtents> action) {
+        index.byId.inOrder().forEachRemaining(log -> {
+            for (ArchivedRange range : log.archived().list()) {
+                if (range instanceof PagedExtents paged && numbers.contains(paged.page())) {
+                    action.accept(log.info(), paged);
+                }
+            }
+        });
     }
 
     /** Converts the stored time of an archived batch to the time that users see. */

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.LongStream;
 
@@ -165,8 +166,11 @@ final class ArchivePages {
         return next != null && next.page == page;
     }
 
-    synchronized List<PagedExtents> dropped(int limit) {
-        return dropped.values().stream().limit(limit).toList();
+    synchronized List<PagedExtents> dropped(int limit, Set<Long> exceptPages) {
+        return dropped.values().stream()
+                .filter(extents -> !exceptPages.contains(extents.page()))
+                .limit(limit)
+                .toList();
     }
 
     long heapBytes() {

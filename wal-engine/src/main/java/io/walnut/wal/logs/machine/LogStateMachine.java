@@ -2,6 +2,7 @@ package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.HeapUsage;
+import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
@@ -42,7 +43,6 @@ import io.walnut.wal.logs.command.Command.Upgrade;
 import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.gaps.Compaction;
-import io.walnut.wal.logs.gaps.LiveOffsets;
 import io.walnut.wal.logs.image.Image;
 import io.walnut.wal.logs.image.ImageCapture;
 import io.walnut.wal.logs.image.ImageReader;

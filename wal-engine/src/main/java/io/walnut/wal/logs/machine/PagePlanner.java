@@ -39,12 +39,19 @@ public final class PagePlanner {
 
     private static final int MOST_COMMAND_BYTES = 64 << 10;
 
+    private static final long RETRY_MS = 60_000;
+
     private final long heapExtents;
     private final int smallBytes;
     private final int entryBytes;
     private final int pageExtents;
     private final Deque<Long> due = new ArrayDeque<>();
+    private boolean droppedFirst;
+
+    // The pages that could not be read are left alone for a while.
+    private final Set<Long> unreadable = new HashSet<>();
     private Optional<IOException> failure = Optional.empty();
+    private long retriedMs;
 
     /**
      * Creates a planner.
@@ -67,11 +74,19 @@ public final class PagePlanner {
             return Optional.empty();
         }
         int limit = Math.clamp(heapExtents / Math.max(1, index.size()), LEAST_IN_HEAP, MOST_IN_HEAP);
-        if (due.isEmpty()) {
+        if (Math.abs(nowMs - retriedMs) >= RETRY_MS) {
+            retriedMs = nowMs;
+            unreadable.clear();
             failure = Optional.empty();
+        }
+        if (due.isEmpty()) {
             due.addAll(index.archive().dueForPaging(nowMs, extents -> hasTooMany(extents, limit)));
         }
         var command = new Changes();
+        droppedFirst = !droppedFirst; // so that neither kind of work can starve the other
+        if (droppedFirst) {
+            splitDropped(reader, command);
+        }
         while (!due.isEmpty() && !command.isFull()) {
             long logId = due.remove();
             command.attempt(() -> splitFirst(reader, logId, nowMs, command));
@@ -82,14 +97,13 @@ public final class PagePlanner {
                 }
             }
         }
-        for (PagedExtents dropped : index.archive().pages.dropped(MOST_CHANGES)) {
-            command.attempt(() -> command.add(
-                    PageChange.Split.of(dropped, reader.read(dropped), 0, Math.min(dropped.count(), pageExtents / 2))));
+        if (!droppedFirst) {
+            splitDropped(reader, command);
         }
         return command.build();
     }
 
-    /** Returns why a page could not be read in the latest round. The other pages are not held up. */
+    /** Returns why a page could not be read within the last minute. The other pages are not held up. */
     public Optional<IOException> failure() {
         return failure;
     }
@@ -97,7 +111,11 @@ public final class PagePlanner {
     // ---- into pages
 
     private boolean hasTooMany(Extents extents, int limit) {
-        return pageable(extents).stream().filter(Extent.class::isInstance).count() >= limit;
+        int count = 0;
+        for (ArchivedRange range : pageable(extents)) {
+            count += range instanceof Extent ? 1 : 0;
+        }
+        return count >= limit;
     }
 
     /** Leaves out the first range of a log that is being trimmed, and the small extents at the end. */
@@ -124,7 +142,9 @@ public final class PagePlanner {
                     && ranges.get(to) instanceof Extent) {
                 to++;
             }
-            var last = new Group(from, to, Math.max(to - from, ranges.get(from).count()));
+            boolean mergeable = !(ranges.get(from) instanceof PagedExtents paged && unreadable.contains(paged.page()));
+            var last = new Group(
+                    from, to, mergeable ? Math.max(to - from, ranges.get(from).count()) : pageExtents);
             while (!groups.isEmpty()
                     && groups.getLast().count <= Math.min(MERGE_RATIO * last.count, pageExtents - last.count)) {
                 Group before = groups.removeLast();
@@ -138,15 +158,33 @@ public final class PagePlanner {
                 .toList();
     }
 
-    private static PageChange write(ExtentReader reader, List<ArchivedRange> group) throws IOException {
+    private PageChange write(ExtentReader reader, List<ArchivedRange> group) throws IOException {
         List<Extent> extents = new ArrayList<>();
         for (ArchivedRange range : group) {
-            extents.addAll(reader.read(range));
+            extents.addAll(read(reader, range));
         }
         return PageChange.Write.of(group, extents);
     }
 
+    private List<Extent> read(ExtentReader reader, ArchivedRange range) throws IOException {
+        try {
+            return reader.read(range);
+        } catch (IOException e) {
+            if (range instanceof PagedExtents paged) {
+                unreadable.add(paged.page());
+            }
+            throw e;
+        }
+    }
+
     // ---- out of pages
+
+    private void splitDropped(ExtentReader reader, Changes command) {
+        for (PagedExtents dropped : reader.index().archive().pages.dropped(MOST_CHANGES, unreadable)) {
+            command.attempt(() -> command.add(PageChange.Split.of(
+                    dropped, read(reader, dropped), 0, Math.min(dropped.count(), pageExtents / 2))));
+        }
+    }
 
     /** Brings the extent in which a log starts, or will start after its retention, into the heap. */
     private static void splitFirst(ExtentReader reader, long logId, long nowMs, Changes command) throws IOException {

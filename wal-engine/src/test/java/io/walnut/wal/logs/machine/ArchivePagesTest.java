@@ -152,6 +152,26 @@ class ArchivePagesTest {
         assertThat(paged.index.archive().neededPacks()).hasSize(20);
     }
 
+    @Test
+    void manyLostPagesHoldUpNeitherLaterPagesNorTheirOwnLog() throws Exception {
+        archive(3_000, 1);
+        archive(3, 3);
+        paged.page(planner);
+        paged.wal.clear();
+        assertThat(paged.index.archive().extents(1).list()).hasSizeGreaterThan(128);
+        archive(10, 2);
+        paged.page(planner);
+        both(new Command.Delete("log-1", 1));
+        both(new Command.Delete("log-2", 2));
+        archive(3, 3);
+        for (int round = 0; round < 10; round++) {
+            paged.apply(planner.next(paged.reader(), paged.nowMs).orElse(new Command.ChangePages(List.of())));
+        }
+
+        assertThat(paged.index.archive().neededPacks()).hasSize(3_006);
+        assertThat(paged.index.archive().extents(3).inHeap()).isEmpty();
+    }
+
     private void settleAndCompare() throws IOException {
         paged.page(planner);
         paged.page(planner); // the first round may have continued an outdated search

@@ -397,6 +397,6 @@ class TransactionTableTest {
                                 + "0000000178" // compaction lag, idempotency window and attributes
                                 + "01" + producer + "010001" // its open transactions
                                 + "01000174" + producer + "006401050101" // the transactional ids
-                                + "000000" + "00"); // the packs and the keys
+                                + "000000" + "00" + "00"); // the packs, the dropped pages and the keys
     }
 }

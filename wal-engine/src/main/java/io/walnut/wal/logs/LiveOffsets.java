@@ -1,6 +1,6 @@
-package io.walnut.wal.logs.gaps;
+package io.walnut.wal.logs;
 
-import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 
 /** The offsets that a log still has at some moment: those from its start on that no compaction has removed. */
 public record LiveOffsets(long start, OffsetRanges removed) {
