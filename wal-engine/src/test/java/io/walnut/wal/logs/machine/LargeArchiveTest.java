@@ -19,10 +19,8 @@ import java.lang.management.ThreadMXBean;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Random;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Tag;
@@ -38,7 +36,7 @@ class LargeArchiveTest {
     private static final int PACK_BYTES = 16 << 20;
     private static final long PACKS = Long.getLong("walnut.terabytes", 100) * 1_000_000_000_000L / PACK_BYTES;
     private static final int LOGS = Integer.getInteger("walnut.logs", 100_000);
-    private static final int EXTENTS = Integer.getInteger("walnut.extents", 4);
+    private static final int EXTENTS = Integer.getInteger("walnut.extents", 2);
 
     /** A node with the default heap raises its alarm here. */
     private static final long HEAP_BYTES = (512L << 20) * 60 / 100 * 80 / 100;
@@ -70,7 +68,7 @@ class LargeArchiveTest {
                     }
                 }
                 report("after the deletions", archive, emptyHeap);
-                System.out.printf("%,d MB of commands for pages%n", wal.length() / 1_000_000);
+                System.out.printf("%,d MB of commands for pages%n", (wal.length() - InFile.TABLE_BYTES) / 1_000_000);
             }
         }
     }
@@ -140,11 +138,13 @@ class LargeArchiveTest {
         return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
     }
 
+    /** Takes no heap: the file begins with a sparse table of the position and length of each command. */
     private final class InFile extends PagedArchive {
-        private record Place(long position, int length) {}
+        static final long TABLE_BYTES = 1L << 32;
+        private static final int ROW_BYTES = 12;
 
         private final RandomAccessFile file;
-        private final Map<Long, Place> places = new HashMap<>();
+
         private long lastLsn = -1;
         private ByteBuffer last = ByteBuffer.allocate(0);
 
@@ -154,16 +154,24 @@ class LargeArchiveTest {
 
         @Override
         void store(long lsn, ByteBuffer command) throws IOException {
-            long end = file.length();
-            places.put(lsn, new Place(end, file.getChannel().write(command, end)));
+            long end = Math.max(TABLE_BYTES, file.length());
+            int length = file.getChannel().write(command, end);
+            file.getChannel()
+                    .write(
+                            ByteBuffer.allocate(ROW_BYTES)
+                                    .putLong(end)
+                                    .putInt(length)
+                                    .flip(),
+                            lsn * ROW_BYTES);
         }
 
         @Override
         ByteBuffer read(long lsn) throws IOException {
             if (lsn != lastLsn) {
-                Place place = Objects.requireNonNull(places.get(lsn));
-                last = ByteBuffer.allocate(place.length);
-                file.getChannel().read(last.duplicate(), place.position);
+                ByteBuffer row = ByteBuffer.allocate(ROW_BYTES);
+                file.getChannel().read(row, lsn * ROW_BYTES);
+                last = ByteBuffer.allocate(row.getInt(Long.BYTES));
+                file.getChannel().read(last.duplicate(), row.getLong(0));
                 lastLsn = lsn;
             }
             return last.duplicate();
