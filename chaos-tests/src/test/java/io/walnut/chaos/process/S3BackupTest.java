@@ -81,11 +81,9 @@ class S3BackupTest {
             run("backup", "create", BACKUPS, keys, at, "--lock-for=1d");
             run("backup", "create", BACKUPS, keys, at, "--lock-for=10d");
             run("backup", "create", BACKUPS, keys, at, "--lock-for=2d");
-            // The pack has one block, which all three backups share.
-            String packBytes = elements("Size", request(SdkHttpMethod.GET, "/bucket?list-type=2&prefix=tier/packs/"))
+            // All three backups share the pack.
+            String shared = elements("Key", request(SdkHttpMethod.GET, "/locked?list-type=2&prefix=prod/archived/"))
                     .getFirst();
-            String blocks = request(SdkHttpMethod.GET, "/locked?list-type=2&prefix=prod/blocks/");
-            String shared = elements("Key", blocks).get(elements("Size", blocks).indexOf(packBytes));
             String until = elements("RetainUntilDate", request(SdkHttpMethod.GET, "/locked/" + shared + "?retention="))
                     .getFirst();
             assertThat(Instant.parse(until)).isAfter(Instant.now().plus(Duration.ofDays(9)));

@@ -63,11 +63,17 @@ public final class StatusMessages {
         return response(status).toByteArray();
     }
 
-    /** Returns the status as a client would see it, but names the oldest log only if {@code visible} accepts it. */
+    /** Returns the status as a client would see it, but names only the logs that {@code visible} accepts. */
     public static ClusterStatus parse(byte[] bytes, Predicate<String> visible) throws IOException {
         StatusResponse.Builder status = StatusResponse.newBuilder().mergeFrom(bytes);
-        if (status.hasDisk() && !visible.test(status.getDisk().getOldestLog())) {
-            status.getDiskBuilder().clearOldestLog();
+        if (status.hasDisk()) {
+            var disk = status.getDisk();
+            status.getDiskBuilder()
+                    .setOldestLog(visible.test(disk.getOldestLog()) ? disk.getOldestLog() : "")
+                    .clearLargestLogs()
+                    .addAllLargestLogs(disk.getLargestLogsList().stream()
+                            .filter(log -> visible.test(log.getName()))
+                            .toList());
         }
         return ClusterStatus.parse(status.build().toByteArray());
     }

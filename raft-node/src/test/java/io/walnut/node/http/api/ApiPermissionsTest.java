@@ -129,7 +129,9 @@ class ApiPermissionsTest {
 
         await(
                 "the disk is measured",
-                () -> get("admin:root", "explain/disk", "").body().contains("log 'theirs' keeps"));
+                () -> get("admin:root", "explain/disk", "")
+                        .body()
+                        .matches("(?s).*largest logs.*'theirs'.*log 'theirs' keeps.*"));
         assertThat(get("client:reader", "explain/disk", "").body()).doesNotContain("theirs");
         assertThat(get("client:reader", "cluster", "").body()).doesNotContain("theirs");
     }
