@@ -2,12 +2,14 @@ package io.walnut.node.net;
 
 import java.io.IOException;
 import java.net.BindException;
+import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * Finds free ports for nodes that stop and start again. Ports that the kernel chooses ({@code bind} to port 0) come from the
@@ -17,9 +19,14 @@ import java.util.concurrent.atomic.AtomicInteger;
 public final class FreePorts {
     private static final int FIRST = 10_000;
     private static final int COUNT = 16_000;
-    // Every port is used only once in a process, and different processes begin at different ports.
-    private static final AtomicInteger NEXT =
-            new AtomicInteger(ThreadLocalRandom.current().nextInt(COUNT));
+    private static final int BLOCK = 100;
+    private static final int CLAIMED_BLOCKS = 3;
+
+    /** A process claims its latest blocks with a UDP port each, so that others do not take the ports of a node that is down. */
+    private static final Deque<DatagramSocket> CLAIMS = new ArrayDeque<>();
+
+    // Every port is used only once in a process, and different processes begin at different blocks.
+    private static int next = BLOCK * ThreadLocalRandom.current().nextInt(COUNT / BLOCK);
 
     private FreePorts() {}
 
@@ -29,19 +36,33 @@ public final class FreePorts {
      * @param count 1 to 1000
      * @throws IOException if there are not enough
      */
-    public static List<Integer> onLoopback(int count) throws IOException {
+    public static synchronized List<Integer> onLoopback(int count) throws IOException {
         var ports = new ArrayList<Integer>();
         for (int tried = 0; ports.size() < count; tried++) {
             if (tried == COUNT) {
                 throw new BindException("only " + ports.size() + " of " + count + " ports of " + FIRST + " to "
                         + (FIRST + COUNT - 1) + " are free; stop processes that listen on them");
             }
-            int port = FIRST + Math.floorMod(NEXT.getAndIncrement(), COUNT);
-            if (isFree(port)) {
+            int port = FIRST + next;
+            boolean own = next % BLOCK > 0 || claim(port);
+            next = (next + (own ? 1 : BLOCK)) % COUNT;
+            if (own && isFree(port)) {
                 ports.add(port);
             }
         }
         return List.copyOf(ports);
+    }
+
+    private static boolean claim(int port) throws IOException {
+        try {
+            CLAIMS.add(new DatagramSocket(port, InetAddress.getLoopbackAddress()));
+        } catch (BindException e) {
+            return false;
+        }
+        if (CLAIMS.size() > CLAIMED_BLOCKS) {
+            CLAIMS.remove().close();
+        }
+        return true;
     }
 
     private static boolean isFree(int port) {
