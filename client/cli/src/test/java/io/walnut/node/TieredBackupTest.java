@@ -390,7 +390,7 @@ class TieredBackupTest {
             assertThat(restorePacks(1, "--set=cluster.id=other")).contains("is for the cluster 'other'");
             assertThat(restorePacks(7)).contains(name, "lost");
             assertThat(run(
-                            1,
+                            7,
                             "backup",
                             "restore-log",
                             backups,
