@@ -190,8 +190,7 @@ final class ErasureJob implements Job {
         files.deleteQuarantined();
         Optional<Path> left = files.findAny();
         if (left.isPresent()) {
-            obstacle = left.get()
-                    + " still exists; wait for backups and snapshot transfers to end, and delete damaged-* directories";
+            obstacle = left.get() + " still exists; see the runbook for WalnutAlarmErasure";
             return now - beganAt < period ? State.RELEASING : State.WAITING;
         }
         LOG.info(

@@ -128,7 +128,7 @@ final class DiskCopies {
         left.removeIf(entry -> history.isDecided(entry.index()) && !history.isCommitted(entry.id()));
         for (SimulatedMember other : raft.members) {
             if (!other.equals(member)) {
-                List<StoredFrame> segments = segments(other);
+                List<StoredFrame> segments = other.hasUnfinishedFiles ? List.of() : segments(other);
                 long end = Math.min(
                         raft.promisedBy(other).getIndex() + 1, other.log.wal().endLsn());
                 left.removeIf(

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import io.walnut.node.pack.PackWriter;
 import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.repair.EntryHistory.Proposal;
+import io.walnut.node.raft.storage.DroppedSegments;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.VotingRule;
@@ -359,6 +360,14 @@ public final class RepairWorld implements World {
                     DurableFiles.deleteTree(file);
                 }
             }
+            for (DroppedSegments.Kept dropped : new DroppedSegments(member.directory).list()) {
+                // As the runbook says, the file stays until the log is that long again.
+                for (long index = member.applied() + 1;
+                        index < dropped.entries().to();
+                        index++) {
+                    raft.markCommit(raft.leader().orElseThrow());
+                }
+            }
         }
         for (int i = 0; i < 8 && !erasing.isEmpty(); i++) {
             runAfter(ERASE_WITHIN.dividedBy(16));
@@ -407,6 +416,11 @@ public final class RepairWorld implements World {
                 }
             }
             runAfter(Duration.ofSeconds(5));
+            SimulatedMember leader = raft.leader().orElse(null);
+            if (leader != null && raft.members.stream().allMatch(RepairWorld::lacksItsLastEntry)) {
+                raft.markCommit(
+                        leader); // Raft needs its last entry, even without a live record, until there is another
+            }
             checkCopies();
         }
         if (raft.leader().isEmpty()
@@ -416,6 +430,10 @@ public final class RepairWorld implements World {
         }
         Violation.check(troubles().isEmpty(), "repair", () -> String.join("; ", troubles()));
         return true;
+    }
+
+    private static boolean lacksItsLastEntry(SimulatedMember member) {
+        return member.isUp() && member.log.damage().firstFrom(member.lastEntry().getIndex()) == member.applied();
     }
 
     /** The limits of ADR 22 and {@link StorageMaintenance}: the member has forfeited its vote, or no copy for its hole can be proved. */

@@ -87,6 +87,9 @@ final class SimulatedMember implements Consensus {
     Duration eraseWithin = Duration.ZERO;
     /** If positive, the power fails at this change of the WAL's files, counted from now. */
     int changesUntilPowerCut;
+    /** Whether its files may include a rewritten segment that is not in the manifest, and that its next start deletes. */
+    boolean hasUnfinishedFiles;
+
     /** The first entry of the last write that was completed. */
     long lastWriteFrom;
 
@@ -127,6 +130,7 @@ final class SimulatedMember implements Consensus {
 
     void start() throws IOException {
         opened = Closer.create();
+        hasUnfinishedFiles = false;
         leaderLoss = new LeaderLoss(new ScriptedFollower(this, raft));
         detector = new LostEntryDetector(directory, environment);
         run(this::open);
@@ -217,6 +221,7 @@ final class SimulatedMember implements Consensus {
         }
         if (isUp() && disk.hasCrashed()) {
             scheduler.say(id + " loses power while it writes.");
+            hasUnfinishedFiles = true;
             crash();
         }
     }
