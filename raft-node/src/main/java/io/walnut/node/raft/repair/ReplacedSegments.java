@@ -35,12 +35,18 @@ record ReplacedSegments(Path group) {
         try (Stream<Path> found = Files.find(
                 group,
                 Integer.MAX_VALUE,
-                (file, attributes) -> String.valueOf(file.getFileName()).matches(".*\\.seg\\b(?!.*\\.report).*")
+                (file, attributes) -> attributes.isRegularFile()
+                        && holdsEntries(file)
                         && !wal.equals(file.getParent())
                         && !own.contains(attributes.fileKey()))) {
             return found.findAny();
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
+    }
+
+    private boolean holdsEntries(Path file) {
+        return file.startsWith(group.resolve("received"))
+                || String.valueOf(file.getFileName()).matches(".*\\.seg\\b(?!.*\\.report).*");
     }
 }

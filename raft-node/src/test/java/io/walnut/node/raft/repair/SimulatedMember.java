@@ -19,9 +19,9 @@ import io.walnut.node.raft.vote.Eligibility;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.VotingRule;
 import io.walnut.node.raft.vote.VotingRule.MembershipFacts;
+import io.walnut.node.simulation.BrokenRule;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.node.simulation.SimulatedEnvironment;
-import io.walnut.node.simulation.Violation;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.BackgroundWork;
 import io.walnut.wal.Wal;
@@ -293,7 +293,7 @@ final class SimulatedMember implements Consensus {
                 return;
             }
             TermIndex next = TermIndex.valueOf(entry);
-            Violation.check(
+            BrokenRule.check(
                     raft.history.isCommitted(next),
                     "one history",
                     () -> id + " applies " + next + ", which is not committed");
@@ -381,6 +381,7 @@ final class SimulatedMember implements Consensus {
             return true;
         } catch (WalCorruptException e) {
             from.suspectFile(source);
+            DurableFiles.deleteTree(received());
             return false;
         }
     }
