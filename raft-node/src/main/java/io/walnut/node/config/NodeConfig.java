@@ -236,11 +236,16 @@ public record NodeConfig(
         checkOrder("limits.batch-size", limits.batchBytes(), "limits.entry-size", limits.entryBytes());
         checkOrder("limits.entry-size", limits.entryBytes(), "limits.in-flight-size", limits.inFlightBytes());
         checkOrder("limits.entry-size", 2L * limits.entryBytes(), "wal.segment-size", segmentBytes);
-        if (tierStore.isPresent()
-                && eraseWithin.isPositive()
-                && eraseWithin.dividedBy(4).compareTo(tier.deleteDelay()) < 0) {
+        if (tierStore.isPresent() && eraseWithin.isPositive()) {
+            checkErasure(4, "tier.delete-delay", tier.deleteDelay());
+            checkErasure(32, "tier.interval", tier.interval());
+        }
+    }
+
+    private void checkErasure(int factor, String key, Duration value) throws ConfigException {
+        if (eraseWithin.dividedBy(factor).compareTo(value) < 0) {
             throw new ConfigException("storage.erase-within: found " + TimeSpan.print(eraseWithin)
-                    + ", expected at least four times tier.delete-delay, which is " + TimeSpan.print(tier.deleteDelay())
+                    + ", expected at least " + factor + " times " + key + ", which is " + TimeSpan.print(value)
                     + "; raise the first, or lower the second");
         }
     }

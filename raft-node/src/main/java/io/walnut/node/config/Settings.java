@@ -548,9 +548,14 @@ final class Settings {
     }
 
     private static Function<String, Duration> zeroOrDuration(Duration min, Duration max) {
-        return text -> text.equals("0") || TimeSpan.parse(text).isZero()
-                ? Duration.ZERO
-                : duration(min, max).apply(text);
+        return text -> {
+            if (text.strip().endsWith("M")) {
+                throw new IllegalArgumentException("M could mean minutes or months; use m for minutes, or d for days");
+            }
+            return text.equals("0") || TimeSpan.parse(text).isZero()
+                    ? Duration.ZERO
+                    : duration(min, max).apply(text);
+        };
     }
 
     private static Function<String, Duration> duration(Duration min, Duration max) {

@@ -39,12 +39,13 @@ final class DiskAnswer {
         ClusterStatus.Contents sealed = disk.contents();
         long measured = sealed.liveBytes() + sealed.deadBytes() + sealed.paddingBytes();
         if (measured > 0) {
-            text.append("; about %s are live, %s dead and %s padding, and %s are new or reserved for appends"
-                    .formatted(
-                            size(sealed.liveBytes()),
-                            size(sealed.deadBytes()),
-                            size(sealed.paddingBytes()),
-                            size(Math.max(0, disk.walBytes() - disk.unneededBytes() - measured))));
+            text.append(
+                    "; about %s are live, %s dead and %s padding, and %s are new, or reserved for appends in the active and the next segment"
+                            .formatted(
+                                    size(sealed.liveBytes()),
+                                    size(sealed.deadBytes()),
+                                    size(sealed.paddingBytes()),
+                                    size(Math.max(0, disk.walBytes() - disk.unneededBytes() - measured))));
         }
         if (disk.unneededBytes() > 0) {
             text.append("; no log needs " + size(disk.unneededBytes()) + ", which later snapshots release");
@@ -67,7 +68,7 @@ final class DiskAnswer {
         }
         reasons.add(
                 disk.oldestLog().isEmpty()
-                        ? "no log has records, or the log with the oldest one is hidden from you"
+                        ? "no log has records, or the log with the oldest one is hidden from you by your permissions or http.console"
                         : "log '" + disk.oldestLog()
                                 + "' keeps the oldest segment that is needed, and the cleaner shrinks a segment once a third of it is dead or padding; to free more space, trim logs or limit them with 'walnut log alter'");
     }

@@ -63,6 +63,17 @@ class NodeConfigTest {
     }
 
     @Test
+    void deadlineForErasureMustLeaveTimeForTheArchive() throws Exception {
+        String text =
+                COMPLETE + "storage.erase-within: %s\ntier: {location: /archive, delete-delay: 1m, interval: %s}\n";
+
+        assertThat(load(text.formatted("4m", "1s")).eraseWithin()).hasMinutes(4);
+        assertThatThrownBy(() -> load(text.formatted("3m", "1s"))).hasMessageContaining("4 times tier.delete-delay");
+        assertThatThrownBy(() -> load(text.formatted("4m", "8s"))).hasMessageContaining("32 times tier.interval");
+        assertThatThrownBy(() -> load(text.formatted("1M", "1m"))).hasMessageContaining("minutes or months");
+    }
+
+    @Test
     void peerPortIsThatOfTheOwnAddressUnlessItIsSet() throws Exception {
         String text = COMPLETE.replace("host1:7421", "host1:9000");
 

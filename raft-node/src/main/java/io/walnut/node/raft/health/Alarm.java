@@ -27,7 +27,7 @@ public record Alarm(String node, Kind kind, long sinceMs, boolean cleared) {
         HEAP(
                 "logs, cursors and producers take over 80 % of their share of the heap, and more will be refused; delete unused ones, or raise WALNUT_HEAP"),
         ARCHIVE(
-                "the store at tier.location fails, does not answer or is not configured, so records stay on the disks and archived ones cannot be read; see the member's log"),
+                "the store at tier.location fails, does not answer or is not configured, so records stay on the disks and archived ones cannot be read, or its packs are not erased in time; see the member's log"),
         ARCHIVE_DAMAGE("the store at tier.location lacks a pack or returns wrong bytes; see 'walnut cluster damage'"),
         ARCHIVE_SHARED(
                 "another copy of the cluster's data directories has used tier.location, so no pack is deleted; see 'walnut cluster archive'"),

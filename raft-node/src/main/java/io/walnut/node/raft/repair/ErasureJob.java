@@ -86,10 +86,18 @@ final class ErasureJob implements Job {
         if (period == 0 || now < stepAt) {
             return;
         }
-        if (isOverdue() && !obstacle.isEmpty()) {
-            warnings.warn("node=" + store.raft().id() + " may miss the deadline of storage.erase-within, because "
-                    + obstacle);
+        State before = state;
+        try {
+            advance(now);
+        } finally {
+            if (isOverdue() && !obstacle.isEmpty() && (state == before || state == State.WAITING)) {
+                warnings.warn("node=" + store.raft().id() + " may miss the deadline of storage.erase-within, because "
+                        + obstacle);
+            }
         }
+    }
+
+    private void advance(long now) throws IOException {
         stepAt = now + Math.min(RETRY_EVERY, period / 16);
         if (store.applied() < Math.max(0, store.snapshotIndex())
                 || store.damage().uncheckedLogs() > 0) {
