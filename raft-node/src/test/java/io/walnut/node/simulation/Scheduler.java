@@ -87,7 +87,7 @@ public final class Scheduler implements AutoCloseable {
         if (caller.equals(driver) || threads.contains(caller)) {
             ready.put(threadId, turn);
         } else {
-            fail(new Violation("determinism", "a simulated thread was woken by " + caller));
+            fail(new BrokenRule("determinism", "a simulated thread was woken by " + caller));
         }
     }
 
@@ -151,7 +151,7 @@ public final class Scheduler implements AutoCloseable {
     public void runReady() {
         for (int left = MAX_TURNS_AT_ONE_TIME; failure.get() == null; left--) {
             if (left == 0) {
-                fail(new Violation("progress", "threads keep running although no time passes"));
+                fail(new BrokenRule("progress", "threads keep running although no time passes"));
             } else if (!timers.isEmpty() && timers.first().dueNanos <= nanos) {
                 timers.removeFirst().action.run();
             } else if (ready.isEmpty()) {

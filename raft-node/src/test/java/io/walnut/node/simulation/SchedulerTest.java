@@ -97,7 +97,7 @@ class SchedulerTest {
                     public void finish() {
                         new SimulatedEnvironment(scheduler, "n1")
                                 .startVirtual(() ->
-                                        Violation.check(!seen.containsAll(List.of(3, 7)), "not both", seen::toString));
+                                        BrokenRule.check(!seen.containsAll(List.of(3, 7)), "not both", seen::toString));
                     }
 
                     @Override

@@ -29,7 +29,7 @@ public record Simulation(World.Factory worlds, int steps) {
         public String rule() {
             return switch (failure) {
                 case null -> "";
-                case Violation violation -> violation.rule;
+                case BrokenRule violation -> violation.rule;
                 default -> Throwables.getRootCause(failure).getClass().getSimpleName();
             };
         }

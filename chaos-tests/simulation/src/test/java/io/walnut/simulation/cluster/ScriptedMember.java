@@ -1,6 +1,6 @@
 package io.walnut.simulation.cluster;
 
-import static io.walnut.node.simulation.Violation.check;
+import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.raft.LogView;

@@ -1,6 +1,6 @@
 package io.walnut.simulation.kafka;
 
-import static io.walnut.node.simulation.Violation.check;
+import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.ServiceException;
 import io.walnut.simulation.cluster.SimulatedNode;

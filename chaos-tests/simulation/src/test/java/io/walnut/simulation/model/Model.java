@@ -1,9 +1,9 @@
 package io.walnut.simulation.model;
 
-import static io.walnut.node.simulation.Violation.check;
+import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.batch.BatchCompression;
-import io.walnut.node.simulation.Violation;
+import io.walnut.node.simulation.BrokenRule;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
@@ -113,7 +113,7 @@ public final class Model {
             transactions.judge(accepted ? command : null);
             logs().forEach(log -> compare(log, accepted ? command : null));
         } catch (MalformedException | IOException e) {
-            throw new Violation("commands are well-formed", e.toString());
+            throw new BrokenRule("commands are well-formed", e.toString());
         }
         return result.encode();
     }
@@ -190,7 +190,7 @@ public final class Model {
     private ModelLog addressed(String name, long id) {
         return find(name)
                 .filter(log -> id == Command.ANY_LOG || log.id == id)
-                .orElseThrow(() -> new Violation("a late request spares a new log of the same name", name));
+                .orElseThrow(() -> new BrokenRule("a late request spares a new log of the same name", name));
     }
 
     private List<ModelLog> partitions(LogSeries series) {
@@ -329,7 +329,7 @@ public final class Model {
     /** The command is null if it was rejected. */
     private void compare(ModelLog log, Command command) {
         LogStateMachine.Span span = replica.span(log.id, 0, 0)
-                .orElseThrow(() -> new Violation("a log stays until it is deleted", log.name));
+                .orElseThrow(() -> new BrokenRule("a log stays until it is deleted", log.name));
         check(
                 span.log().startOffset() >= log.start && span.log().endOffset() >= log.end,
                 "offsets never go back",

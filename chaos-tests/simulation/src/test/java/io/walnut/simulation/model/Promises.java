@@ -1,8 +1,8 @@
 package io.walnut.simulation.model;
 
-import static io.walnut.node.simulation.Violation.check;
+import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.simulation.Violation;
+import io.walnut.node.simulation.BrokenRule;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -37,12 +37,16 @@ public final class Promises {
         conditions.merge(payload.value(), condition, Consumer::andThen);
     }
 
-    /** Demands that no log gets these records twice. */
-    public void atMostOnce(List<WrittenRecord> batch) {
+    /**
+     * Demands that no log gets these records twice. A copy below {@code beganAt} shows that the stamp was made for a deleted log of the same
+     * name, which the guarantees exclude.
+     */
+    public void atMostOnce(List<WrittenRecord> batch, long beganAt) {
         batch.forEach(payload -> whenAppended(
                 payload,
                 record -> check(
-                        copies(payload).stream().noneMatch(copy -> copy.log.equals(record.log)),
+                        copies(payload).stream()
+                                .noneMatch(copy -> copy.log.equals(record.log) && copy.offset >= beganAt),
                         "a record is stored once",
                         () -> record + " repeats " + copies(payload))));
     }
@@ -55,7 +59,7 @@ public final class Promises {
                     "a refused record is not appended",
                     () -> copies(payload).toString());
             whenAppended(payload, record -> {
-                throw new Violation("a refused record is not appended", record.toString());
+                throw new BrokenRule("a refused record is not appended", record.toString());
             });
         }
     }
@@ -68,7 +72,7 @@ public final class Promises {
                         .toList()
                         .equals(batch))
                 .reduce((_, later) -> later)
-                .orElseThrow(() -> new Violation(
+                .orElseThrow(() -> new BrokenRule(
                         "an acknowledged record is at its offset", batch + " is not at " + offset + " of " + name));
     }
 }

@@ -1,6 +1,6 @@
 package io.walnut.simulation.model;
 
-import static io.walnut.node.simulation.Violation.check;
+import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.ServiceException;
 import java.util.SortedMap;

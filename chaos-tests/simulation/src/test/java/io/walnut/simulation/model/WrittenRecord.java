@@ -1,6 +1,6 @@
 package io.walnut.simulation.model;
 
-import io.walnut.node.simulation.Violation;
+import io.walnut.node.simulation.BrokenRule;
 import io.walnut.units.TimeSpan;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
@@ -53,7 +53,7 @@ public record WrittenRecord(String key, String value, long eventMs, long timeToL
                         view.timeToLiveMs()));
             }
         } catch (MalformedRecordException e) {
-            throw new Violation("records are unaltered", e.getMessage());
+            throw new BrokenRule("records are unaltered", e.getMessage());
         }
         return records;
     }

@@ -1,6 +1,6 @@
 package io.walnut.simulation.operator;
 
-import static io.walnut.node.simulation.Violation.check;
+import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.cli.backup.BackupLocation;
 import io.walnut.node.config.ObjectStoreConfig;
@@ -120,6 +120,7 @@ public final class Backups implements Activity {
         long timeMs = scene.group.entry(wanted).timeMs();
         boolean byTime = random.nextInt(4) == 0
                 && scene.model.clockSlackMs == 0
+                && timeMs < backups.lastEntry().getValue().timeMs
                 && scene.model.allLogs().stream().anyMatch(log -> log.createdIndex <= wanted);
         operator.say("restores to " + (byTime ? "the time of " : "") + "index " + wanted);
         RaftOptions member = MemberDirectory.options(Successor.nextId(scene), scene.group.newDirectory());

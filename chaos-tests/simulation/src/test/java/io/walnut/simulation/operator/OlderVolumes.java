@@ -1,6 +1,6 @@
 package io.walnut.simulation.operator;
 
-import static io.walnut.node.simulation.Violation.check;
+import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.simulation.cluster.MemberDisk;
 import io.walnut.simulation.cluster.ScriptedGroup;

@@ -1,6 +1,6 @@
 package io.walnut.simulation.operator;
 
-import static io.walnut.node.simulation.Violation.check;
+import static io.walnut.node.simulation.BrokenRule.check;
 
 import com.google.common.collect.Maps;
 import io.walnut.node.batch.RecordPage;

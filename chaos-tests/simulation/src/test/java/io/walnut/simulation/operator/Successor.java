@@ -1,6 +1,6 @@
 package io.walnut.simulation.operator;
 
-import static io.walnut.node.simulation.Violation.check;
+import static io.walnut.node.simulation.BrokenRule.check;
 
 import com.google.protobuf.ByteString;
 import io.walnut.node.objects.ObjectStore;
@@ -11,7 +11,7 @@ import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.PageReader;
-import io.walnut.node.simulation.Violation;
+import io.walnut.node.simulation.BrokenRule;
 import io.walnut.node.task.Environment;
 import io.walnut.simulation.cluster.MemberDisk;
 import io.walnut.simulation.cluster.ScriptedGroup;
@@ -102,7 +102,7 @@ public final class Successor {
                 }
             }
         } catch (PageReader.UnreadableException e) {
-            throw (Violation) new Violation(rule, "a record is unreadable").initCause(e);
+            throw (BrokenRule) new BrokenRule(rule, "a record is unreadable").initCause(e);
         }
     }
 

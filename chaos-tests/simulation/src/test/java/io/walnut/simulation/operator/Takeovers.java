@@ -3,7 +3,7 @@ package io.walnut.simulation.operator;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.bootstrap.Promotion;
 import io.walnut.node.raft.bootstrap.Takeover;
-import io.walnut.node.simulation.Violation;
+import io.walnut.node.simulation.BrokenRule;
 import io.walnut.simulation.cluster.MemberDisk;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Feature;
@@ -88,7 +88,8 @@ public record Takeovers(Scene scene, Successor.Handover handover) implements Act
             try {
                 step.run();
             } catch (IOException e) {
-                throw (Violation) new Violation("a takeover repairs what has a copy", "the command fails").initCause(e);
+                throw (BrokenRule)
+                        new BrokenRule("a takeover repairs what has a copy", "the command fails").initCause(e);
             }
         }
     }

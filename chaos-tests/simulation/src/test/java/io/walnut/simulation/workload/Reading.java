@@ -1,6 +1,6 @@
 package io.walnut.simulation.workload;
 
-import static io.walnut.node.simulation.Violation.check;
+import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.Consistency;

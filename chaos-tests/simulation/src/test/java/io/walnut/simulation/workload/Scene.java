@@ -1,6 +1,6 @@
 package io.walnut.simulation.workload;
 
-import static io.walnut.node.simulation.Violation.check;
+import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.simulation.cluster.ScriptedGroup;

@@ -1,6 +1,6 @@
 package io.walnut.simulation.workload;
 
-import static io.walnut.node.simulation.Violation.check;
+import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
@@ -11,8 +11,8 @@ import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.ReadSpec;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.simulation.BrokenRule;
 import io.walnut.node.simulation.SimulatedEnvironment;
-import io.walnut.node.simulation.Violation;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.ReadCheck;
 import io.walnut.simulation.model.WrittenRecord;
@@ -158,7 +158,7 @@ public final class SimulatedClient implements CallContext.Source {
                 if (!running.hasCrashed()) {
                     if (NEVER_EXPECTED.contains(failure.code())) {
                         scene.scheduler.fail(
-                                new Violation("a sound node does not fail", failure.getMessage()).initCause(e));
+                                new BrokenRule("a sound node does not fail", failure.getMessage()).initCause(e));
                     }
                     answer.completeExceptionally(failure);
                 }
@@ -207,7 +207,9 @@ public final class SimulatedClient implements CallContext.Source {
     /** Like {@link #append}, for records that no other call sends. */
     public AppendReceipt appendOnce(int attempts, NewBatch batch) throws ServiceException, InterruptedException {
         List<WrittenRecord> records = WrittenRecord.decode(batch.records());
-        scene.model.promises.atMostOnce(records);
+        scene.model.promises.atMostOnce(
+                records,
+                batch.producer() == null ? 0 : batch.producer().beganAt().orElse(0));
         try {
             return append(attempts, batch);
         } catch (ServiceException e) {

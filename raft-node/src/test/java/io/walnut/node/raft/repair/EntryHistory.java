@@ -7,7 +7,7 @@ import com.google.common.collect.ListMultimap;
 import com.google.common.collect.MultimapBuilder;
 import com.google.common.collect.SetMultimap;
 import io.walnut.node.raft.entry.Entry;
-import io.walnut.node.simulation.Violation;
+import io.walnut.node.simulation.BrokenRule;
 import io.walnut.wal.logs.command.Command;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -82,7 +82,7 @@ final class EntryHistory {
         if (isCommitted(id)) {
             return;
         }
-        Violation.check(id.getIndex() >= committed.size(), "one history", () -> id + " replaces a committed entry");
+        BrokenRule.check(id.getIndex() >= committed.size(), "one history", () -> id + " replaces a committed entry");
         Proposal entry = proposed.get(id);
         commit(entry.previous);
         committed.add(entry);

@@ -10,8 +10,8 @@ import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.VotingRule;
 import io.walnut.node.raft.vote.VotingRule.Effect;
+import io.walnut.node.simulation.BrokenRule;
 import io.walnut.node.simulation.Scheduler;
-import io.walnut.node.simulation.Violation;
 import io.walnut.node.simulation.World;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalRecord;
@@ -288,7 +288,7 @@ public final class RepairWorld implements World {
                 raft.stand(member);
             }
             for (int steps = 0; stepJob(member); steps++) {
-                Violation.check(steps < MAX_JOB_STEPS, "progress", () -> "the jobs of " + member + " never rest");
+                BrokenRule.check(steps < MAX_JOB_STEPS, "progress", () -> "the jobs of " + member + " never rest");
             }
             raft.replicate(Integer.MAX_VALUE);
         }
@@ -306,7 +306,7 @@ public final class RepairWorld implements World {
     private void checkVotes() {
         for (SimulatedMember member : raft.members) {
             TermIndex promised = raft.promisedBy(member);
-            Violation.check(
+            BrokenRule.check(
                     !member.isUp()
                             || member.votingRule().effect() == Effect.ABSTAIN
                             || member.lastEntry().compareTo(promised) >= 0,
@@ -318,7 +318,7 @@ public final class RepairWorld implements World {
 
     private void checkCopies() throws IOException {
         for (Proposal entry : raft.history.live()) {
-            Violation.check(
+            BrokenRule.check(
                     copies.exists(entry), "last good copy", () -> "no member has entry " + entry.index() + " any more");
         }
     }
@@ -332,7 +332,7 @@ public final class RepairWorld implements World {
             try {
                 StoredFrame.StoredEntry entry = stored(member, batch.lsn());
                 String first = raft.history.value(log.id(), Math.max(log.startOffset(), batch.baseOffset()));
-                Violation.check(
+                BrokenRule.check(
                         entry.payload().contains(first),
                         "reduced too far",
                         () -> member + "'s entry " + batch.lsn() + " lacks a record that its log '" + log.name()
@@ -375,7 +375,7 @@ public final class RepairWorld implements World {
         for (SimulatedMember member : erasing) {
             try (Stream<Path> files = Files.walk(member.directory)) {
                 for (Path file : files.filter(Files::isRegularFile).toList()) {
-                    Violation.check(
+                    BrokenRule.check(
                             EntryHistory.VALUE
                                     .matcher(Files.readString(file, ISO_8859_1))
                                     .results()
@@ -384,7 +384,7 @@ public final class RepairWorld implements World {
                             () -> directory.relativize(file) + " has a removed record");
                 }
             }
-            Violation.check(
+            BrokenRule.check(
                     !member.maintenance.isErasureOverdue(), "erasure", () -> member + " reports that it is late");
             checkRecords(member);
         }
@@ -428,7 +428,7 @@ public final class RepairWorld implements World {
             scheduler.say("A majority has lost entries, and waits for an operator.");
             return false;
         }
-        Violation.check(troubles().isEmpty(), "repair", () -> String.join("; ", troubles()));
+        BrokenRule.check(troubles().isEmpty(), "repair", () -> String.join("; ", troubles()));
         return true;
     }
 
@@ -495,12 +495,12 @@ public final class RepairWorld implements World {
     private void checkRecords(SimulatedMember member) {
         for (Proposal entry : raft.history.live()) {
             try {
-                Violation.check(
+                BrokenRule.check(
                         stored(member, entry.index()).isCopy(entry, raft.history.liveValues(entry)),
                         "one history",
                         () -> member + " has another entry " + entry.index());
             } catch (WalException e) {
-                throw new Violation("repair", member + " cannot read entry " + entry.index() + ": " + e);
+                throw new BrokenRule("repair", member + " cannot read entry " + entry.index() + ": " + e);
             }
         }
     }

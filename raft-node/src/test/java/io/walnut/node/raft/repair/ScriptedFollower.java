@@ -1,7 +1,7 @@
 package io.walnut.node.raft.repair;
 
 import io.walnut.node.raft.transport.LeaderLoss;
-import io.walnut.node.simulation.Violation;
+import io.walnut.node.simulation.BrokenRule;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.ConnectException;
@@ -46,7 +46,7 @@ record ScriptedFollower(SimulatedMember self, ScriptedRaft raft) implements Lead
     @Override
     public boolean forgetLeader(long term) {
         if (term == term()) {
-            Violation.check(
+            BrokenRule.check(
                     raft.members.stream().noneMatch(member -> member.leads() && member.term() == term),
                     "steady leader",
                     () -> self + " gives up the leader of term " + term + ", which still runs");
