@@ -1,7 +1,9 @@
 package io.walnut.client;
 
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Maps the addresses that nodes advertise to endpoints that reach them from here. A node behind a published port advertises an
@@ -10,10 +12,17 @@ import java.util.Map;
  */
 final class AdvertisedAddresses {
     private final Map<String, String> endpoints = new HashMap<>();
+    private final Set<String> aliases = new HashSet<>();
 
     /** Notes that the node which advertises this address has answered at the endpoint. */
     void reachedAt(String address, String endpoint) {
         endpoints.put(address, endpoint);
+        aliases.add(endpoint);
+    }
+
+    /** Whether the endpoint has reached a node that advertises another address, as that of a load balancer does. */
+    boolean isAlias(String endpoint) {
+        return aliases.contains(endpoint);
     }
 
     boolean isReachedElsewhere(String address) {

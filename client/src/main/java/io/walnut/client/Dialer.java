@@ -3,7 +3,6 @@ package io.walnut.client;
 import io.grpc.LoadBalancerRegistry;
 import io.grpc.ManagedChannel;
 import io.grpc.NameResolverRegistry;
-import io.grpc.internal.DnsNameResolverProvider;
 import io.grpc.internal.PickFirstLoadBalancerProvider;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
@@ -31,7 +30,8 @@ final class Dialer {
     private static final int WINDOW_BYTES = 4 << 20;
 
     static {
-        registerMissingProviders();
+        NameResolverRegistry.getDefaultRegistry().register(new UncachedResolver.Provider());
+        registerLoadBalancer();
     }
 
     private final @Nullable CredentialFiles<SslContext> certificates;
@@ -47,15 +47,11 @@ final class Dialer {
     }
 
     /**
-     * Registers the name resolver and the load balancer that every channel needs, unless gRPC has found them. It looks for them in
+     * Registers the load balancer that every channel needs, unless gRPC has found it. It looks in
      * META-INF/services, where several of its jars have files of the same name. A build that packs a service into one jar often keeps
      * only one file of each name.
      */
-    private static void registerMissingProviders() {
-        NameResolverRegistry resolvers = NameResolverRegistry.getDefaultRegistry();
-        if (resolvers.getProviderForScheme("dns") == null) {
-            resolvers.register(new DnsNameResolverProvider());
-        }
+    private static void registerLoadBalancer() {
         LoadBalancerRegistry balancers = LoadBalancerRegistry.getDefaultRegistry();
         if (balancers.getProvider("pick_first") == null) {
             balancers.register(new PickFirstLoadBalancerProvider());
@@ -106,7 +102,7 @@ final class Dialer {
     /** Returns the endpoint as a URI, in which the brackets and the zone of an IPv6 address are escaped. */
     private static String target(String endpoint) {
         try {
-            return new URI("dns", "", "/" + endpoint, null).toString();
+            return new URI(UncachedResolver.SCHEME, "", "/" + endpoint, null).toString();
         } catch (URISyntaxException e) {
             throw new IllegalArgumentException(e.getMessage(), e);
         }

@@ -101,6 +101,8 @@ final class RetrySchedule {
                 // A leader that left an append unanswered may still say that it leads. A node that refused it may win.
                 search.after(failure.mayHaveBeenApplied() ? endpoint : "", onLeaderFound);
             }
+        } else if (router.isAlias(endpoint) && transport.cannotConnect(router.endpointOf(leaderAddress, endpoint))) {
+            transport.reconnect(endpoint); // a load balancer may choose the leader next time
         }
         return router.failed(endpoint, leaderAddress, failure);
     }

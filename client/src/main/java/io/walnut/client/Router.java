@@ -56,6 +56,10 @@ final class Router {
         }
     }
 
+    synchronized boolean isAlias(String endpoint) {
+        return advertised.isAlias(endpoint);
+    }
+
     /** Returns the node to call next. */
     synchronized String target() {
         String believed = leader;

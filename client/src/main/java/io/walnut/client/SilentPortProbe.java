@@ -21,7 +21,9 @@ final class SilentPortProbe {
     /** Connects and waits for the first byte. Returns false if it arrives, or if the connection fails. */
     static boolean isAt(HostPort address, boolean tls, ClientClock clock) {
         try (Socket socket = new Socket()) {
-            socket.connect(new InetSocketAddress(address.host(), address.port()), CONNECT_TIMEOUT_MS);
+            socket.connect(
+                    new InetSocketAddress(UncachedResolver.lookUp(address.host())[0], address.port()),
+                    CONNECT_TIMEOUT_MS);
             if (tls) {
                 sendHello(socket);
             }

@@ -167,6 +167,9 @@ final class Transport implements AutoCloseable {
             }
             if (now == ConnectivityState.CONNECTING) {
                 checkSilenceLater(endpoint, channel);
+            } else if (now == ConnectivityState.IDLE) {
+                // gRPC looks the name up when a connection ends, and would use that address however much later.
+                channel.enterIdle();
             }
             if (now != ConnectivityState.SHUTDOWN) {
                 watch(endpoint, channel, now);
@@ -262,8 +265,20 @@ final class Transport implements AutoCloseable {
      * if the node has started since.
      */
     void forgetFailure(String endpoint) {
+        if (cannotConnect(endpoint)) {
+            reconnect(endpoint);
+        }
+    }
+
+    boolean cannotConnect(String endpoint) {
         ManagedChannel channel = channels.get(endpoint);
-        if (channel != null && channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
+        return channel != null && channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE;
+    }
+
+    /** Gives the next call a new connection. Calls in progress keep theirs. */
+    void reconnect(String endpoint) {
+        ManagedChannel channel = channels.get(endpoint);
+        if (channel != null) {
             channel.enterIdle();
         }
     }

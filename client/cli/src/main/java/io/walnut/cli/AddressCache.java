@@ -16,10 +16,7 @@ final class AddressCache {
         // one and takes precedence.
         Security.setProperty("networkaddress.cache.ttl", "1");
         Security.setProperty("networkaddress.cache.negative.ttl", "0");
-        // While a lookup fails, the last addresses stay valid for an hour. Otherwise gRPC would give up working
-        // connections.
+        // While lookups fail, members still reach each other at their last addresses.
         Security.setProperty("networkaddress.cache.stale.ttl", "3600");
-        // gRPC has its own cache, which is configured by a system property with the same name.
-        System.setProperty("networkaddress.cache.ttl", "1");
     }
 }
