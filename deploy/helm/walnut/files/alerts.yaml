@@ -243,6 +243,24 @@ groups:
           summary: Removed records may not be erased in time.
           description: The log of member {{ $labels.member }} says what keeps them in its files.
           runbook_url: docs/operate/runbooks.md#walnutalarmerasure
+      - alert: WalnutAlarmSharedMachine
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="shared-machine"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The failure of one machine would stop the cluster.
+          description: At least half of the voters share the machine of member {{ $labels.member }}.
+          runbook_url: docs/operate/runbooks.md#walnutalarmsharedmachine
+      - alert: WalnutAlarmSharedZone
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="shared-zone"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The failure of one zone would stop the cluster.
+          description: At least half of the voters share the zone of member {{ $labels.member }}.
+          runbook_url: docs/operate/runbooks.md#walnutalarmsharedzone
       - alert: WalnutAlarmHeap
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="heap"}) > 0
         for: 5m

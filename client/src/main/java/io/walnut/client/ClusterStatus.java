@@ -22,6 +22,8 @@ import java.util.Optional;
  * @param notReady why the node should not be sent work at the moment; empty when it is ready
  * @param stateVersion latest version of the state of logs that the node supports
  * @param disk the use of the node's disk; empty if the node has not measured it yet, or is of an older version
+ * @param machine the node's machine; empty if it is unknown
+ * @param zone the node's zone; empty if it is unknown
  */
 public record ClusterStatus(
         String clusterId,
@@ -42,10 +44,57 @@ public record ClusterStatus(
         boolean storageSlow,
         String notReady,
         int stateVersion,
-        Optional<Disk> disk) {
+        Optional<Disk> disk,
+        String machine,
+        String zone) {
 
     public ClusterStatus {
         members = List.copyOf(members);
+    }
+
+    /** A node whose machine and zone are unknown. */
+    public ClusterStatus(
+            String clusterId,
+            String nodeId,
+            String leaderId,
+            long term,
+            String role,
+            long commitIndex,
+            long appliedIndex,
+            long walStartLsn,
+            long walDurableLsn,
+            long snapshotIndex,
+            boolean storageFull,
+            int damagedPlaces,
+            String version,
+            Instant started,
+            List<Member> members,
+            boolean storageSlow,
+            String notReady,
+            int stateVersion,
+            Optional<Disk> disk) {
+        this(
+                clusterId,
+                nodeId,
+                leaderId,
+                term,
+                role,
+                commitIndex,
+                appliedIndex,
+                walStartLsn,
+                walDurableLsn,
+                snapshotIndex,
+                storageFull,
+                damagedPlaces,
+                version,
+                started,
+                members,
+                storageSlow,
+                notReady,
+                stateVersion,
+                disk,
+                "",
+                "");
     }
 
     /** A node of the first version. */
@@ -231,6 +280,8 @@ public record ClusterStatus(
                 status.getStorageSlow(),
                 status.getNotReady(),
                 Math.max(1, status.getStateVersion()),
-                status.hasDisk() ? Optional.of(Disk.of(status.getDisk())) : Optional.empty());
+                status.hasDisk() ? Optional.of(Disk.of(status.getDisk())) : Optional.empty(),
+                status.getMachine(),
+                status.getZone());
     }
 }

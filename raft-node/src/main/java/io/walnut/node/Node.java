@@ -21,6 +21,7 @@ import io.walnut.node.raft.RatisMember;
 import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
+import io.walnut.node.raft.transport.Placement;
 import io.walnut.node.rest.RestApi;
 import io.walnut.node.rest.wire.RestPort;
 import io.walnut.node.security.AccessControl;
@@ -42,8 +43,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
@@ -64,6 +67,7 @@ public final class Node implements AutoCloseable {
     private static final Duration DRAIN = Duration.ofSeconds(2);
     private static final Duration TRANSFER = Duration.ofSeconds(2);
     private static final Duration CALLS = Duration.ofSeconds(1);
+    private static final Duration CHECK_ROLE_EVERY = Duration.ofMillis(50);
 
     private final NodeConfig config;
     private final RaftMember member;
@@ -72,6 +76,9 @@ public final class Node implements AutoCloseable {
     private final GrpcServer grpc;
     private final AtomicBoolean stopping = new AtomicBoolean();
     private final OpenParts opened;
+
+    /** Actions that tell clients to use other nodes. */
+    private final List<Runnable> onStopping = new CopyOnWriteArrayList<>();
 
     private Node(NodeConfig config, RatisMember member, LogGroup logs, GrpcServer grpc, OpenParts opened) {
         this.config = config;
@@ -181,6 +188,7 @@ public final class Node implements AutoCloseable {
             if (embedded) {
                 return node;
             }
+            node.onStopping.add(cluster::reportStopping);
             ForwardedCalls forwarded = new ForwardedCalls(config.nodeId(), group, toLeader, access);
             RestApi rest = new RestApi(config, service, cluster, forwarded, metrics);
             if (config.rest().port() != 0) {
@@ -188,6 +196,7 @@ public final class Node implements AutoCloseable {
                         new InetSocketAddress(config.bindHost(), config.rest().port());
                 RestPort port = opened.add(RestPort.open(address, RestPort.Limits.of(config), rest, access, metrics));
                 opened.<AutoCloseable>add(port::drain);
+                node.onStopping.add(port::disableKeepAlive);
                 opened.add(service); // ends the tails, for which the port would wait
                 LOG.info("node={} rest={}: serving records over HTTP", config.nodeId(), address.getPort());
             }
@@ -294,6 +303,7 @@ public final class Node implements AutoCloseable {
                         config.joins(),
                         config.overrideAddresses()))
                 .withBindHost(config.bindHost())
+                .withPlacement(new Placement(config.machine(), config.zone()))
                 .withListenPort(config.ports().peer())
                 .withElectionTimeout(config.electionTimeout())
                 .withMaxEntryBytes(config.limits().entryBytes() + ENTRY_OVERHEAD_BYTES)
@@ -335,8 +345,8 @@ public final class Node implements AutoCloseable {
     }
 
     /**
-     * Stops the node in an orderly way: refuses new appends, waits for the accepted ones, hands leadership to another node, and
-     * closes everything. Idempotent.
+     * Stops the node in an orderly way: refuses new appends, waits for the accepted ones, hands leadership to another node, serves
+     * for {@code node.stop-delay}, and closes everything. Idempotent.
      */
     public void stop() throws InterruptedException {
         if (!stopping.compareAndSet(false, true)) {
@@ -345,15 +355,25 @@ public final class Node implements AutoCloseable {
         LOG.info("node={}: stopping", config.nodeId());
         try {
             grpc.serving(false);
+            onStopping.forEach(Runnable::run);
             if (!logs.leader().batcher().drain(DRAIN)) {
                 LOG.warn("node={}: some appends were not answered before the node stopped", config.nodeId());
             }
             group.transferLeadership(TRANSFER);
+            serveAsFollower(config.stopDelay());
             grpc.stop(CALLS);
         } finally {
             close();
         }
         LOG.info("node={}: stopped", config.nodeId());
+    }
+
+    /** Ends early if this node leads, because it accepts no appends any more. */
+    private void serveAsFollower(Duration time) throws InterruptedException {
+        long end = System.nanoTime() + time.toNanos();
+        while (System.nanoTime() - end < 0 && !group.isReadyLeader()) {
+            Thread.sleep(CHECK_ROLE_EVERY);
+        }
     }
 
     @Override

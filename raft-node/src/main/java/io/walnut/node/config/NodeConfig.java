@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
  * @param nodeId id of this node
  * @param dataDir directory for everything that this node stores
  * @param bindHost address that all ports listen on
+ * @param machine name of the machine; empty if it is unknown
+ * @param zone name of the zone; empty if it is unknown
+ * @param stopDelay how long a stopping node still serves as a follower
  * @param clusterId name of the cluster, the same on all nodes
  * @param peers the first members, or those at which a new node finds its cluster
  * @param cursorsInMetrics number of cursors whose lag has series of its own
@@ -32,6 +35,9 @@ public record NodeConfig(
         String nodeId,
         Path dataDir,
         String bindHost,
+        String machine,
+        String zone,
+        Duration stopDelay,
         String clusterId,
         List<PeerConfig> peers,
         Join join,
@@ -146,6 +152,9 @@ public record NodeConfig(
                 nodeId,
                 get(values, Settings.DATA_DIR),
                 get(values, Settings.BIND_HOST),
+                get(values, Settings.MACHINE),
+                get(values, Settings.ZONE),
+                get(values, Settings.STOP_DELAY),
                 get(values, Settings.CLUSTER_ID),
                 peers,
                 get(values, Settings.JOIN),

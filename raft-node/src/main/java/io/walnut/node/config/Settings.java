@@ -32,6 +32,18 @@ final class Settings {
             "node.data-dir", null, Settings::path, "directory for the log and snapshots, used by this process alone");
     static final Setting<String> BIND_HOST =
             new Setting<>("node.bind-host", "0.0.0.0", Settings::text, "address that all ports listen on");
+    static final Setting<String> MACHINE = new Setting<>(
+            "node.machine",
+            "none",
+            Settings::place,
+            "name of the machine that this node runs on, for the alarm shared-machine");
+    static final Setting<String> ZONE =
+            new Setting<>("node.zone", "none", Settings::place, "name of this node's zone, for the alarm shared-zone");
+    static final Setting<Duration> STOP_DELAY = new Setting<>(
+            "node.stop-delay",
+            "0s",
+            zeroOrDuration(Duration.ofMillis(1), Duration.ofMinutes(5)),
+            "how long a stopping node still serves as a follower, so that load balancers and clients can turn away");
     static final Setting<String> CLUSTER_ID =
             new Setting<>("cluster.id", null, Settings::id, "name or UUID of the cluster, the same on all nodes");
     static final Setting<NodeConfig.Join> JOIN = new Setting<>(
@@ -353,6 +365,9 @@ final class Settings {
             NODE_ID,
             DATA_DIR,
             BIND_HOST,
+            MACHINE,
+            ZONE,
+            STOP_DELAY,
             CLUSTER_ID,
             JOIN,
             OVERRIDE_ADDRESSES,
@@ -464,6 +479,13 @@ final class Settings {
                     + " with a letter or digit");
         }
         return text;
+    }
+
+    private static String place(String text) {
+        if (!text.matches("[A-Za-z0-9._-]{1,253}")) {
+            throw new IllegalArgumentException("expected none, or 1 to 253 letters, digits, '-', '_' or '.'");
+        }
+        return text.equals("none") ? "" : text;
     }
 
     static int port(String text) {

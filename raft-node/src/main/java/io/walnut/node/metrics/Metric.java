@@ -73,6 +73,8 @@ public enum Metric {
     WALNUT_ALARMS_ARCHIVE_DAMAGE(ALARMS, GAUGE, "Members with the alarm archive-damage."),
     WALNUT_ALARMS_ARCHIVE_SHARED(ALARMS, GAUGE, "Members with the alarm archive-shared."),
     WALNUT_ALARMS_ERASURE(ALARMS, GAUGE, "Members with the alarm erasure."),
+    WALNUT_ALARMS_SHARED_MACHINE(ALARMS, GAUGE, "Members with the alarm shared-machine."),
+    WALNUT_ALARMS_SHARED_ZONE(ALARMS, GAUGE, "Members with the alarm shared-zone."),
     WALNUT_ALARMS_HEAP(ALARMS, GAUGE, "Members with the alarm heap."),
 
     WALNUT_APPEND_DURATION_SECONDS(APPENDS, HISTOGRAM, "Time from the arrival of an append to its answer."),

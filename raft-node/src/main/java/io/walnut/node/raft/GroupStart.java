@@ -139,6 +139,7 @@ final class GroupStart {
                 options.environment());
         this.health = new MemberHealth(
                 nodeId,
+                options.placement(),
                 freeSpace,
                 syncs,
                 storage.maintenance(),

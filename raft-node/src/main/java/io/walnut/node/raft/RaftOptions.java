@@ -2,6 +2,7 @@ package io.walnut.node.raft;
 
 import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
+import io.walnut.node.raft.transport.Placement;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.task.Environment;
@@ -55,6 +56,7 @@ public record RaftOptions(
         int listenPort,
         AccessControl access,
         Seeds seeds,
+        Placement placement,
         Environment environment) {
 
     private static final int KIB = 1024;
@@ -150,6 +152,7 @@ public record RaftOptions(
                 0,
                 AccessControl.plaintext(nodeId),
                 Seeds.NONE,
+                Placement.UNKNOWN,
                 Environment.system());
     }
 
@@ -222,6 +225,10 @@ public record RaftOptions(
         return with(draft -> draft.seeds = newSeeds);
     }
 
+    public RaftOptions withPlacement(Placement newPlacement) {
+        return with(draft -> draft.placement = newPlacement);
+    }
+
     public RaftOptions withEnvironment(Environment newEnvironment) {
         return with(draft -> draft.environment = newEnvironment);
     }
@@ -247,6 +254,7 @@ public record RaftOptions(
                 draft.listenPort,
                 draft.access,
                 draft.seeds,
+                draft.placement,
                 draft.environment);
     }
 
@@ -265,6 +273,7 @@ public record RaftOptions(
         private int listenPort;
         private AccessControl access;
         private Seeds seeds;
+        private Placement placement;
         private Environment environment;
 
         Draft(RaftOptions from) {
@@ -281,6 +290,7 @@ public record RaftOptions(
             listenPort = from.listenPort;
             access = from.access;
             seeds = from.seeds;
+            placement = from.placement;
             environment = from.environment;
         }
     }

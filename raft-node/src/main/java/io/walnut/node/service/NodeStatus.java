@@ -16,6 +16,8 @@ import org.jspecify.annotations.Nullable;
 public record NodeStatus(
         String clusterId,
         String nodeId,
+        String machine,
+        String zone,
         String version,
         long startedMs,
         String role,
@@ -58,6 +60,8 @@ public record NodeStatus(
         return new NodeStatus(
                 clusterId,
                 nodeId,
+                machine,
+                zone,
                 version,
                 startedMs,
                 role,

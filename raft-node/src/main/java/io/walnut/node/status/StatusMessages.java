@@ -14,6 +14,8 @@ public final class StatusMessages {
         StatusResponse.Builder response = StatusResponse.newBuilder()
                 .setClusterId(status.clusterId())
                 .setNodeId(status.nodeId())
+                .setMachine(status.machine())
+                .setZone(status.zone())
                 .setVersion(status.version())
                 .setStartedMs(status.startedMs())
                 .setRole(status.role())

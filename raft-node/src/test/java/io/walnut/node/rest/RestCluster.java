@@ -16,8 +16,11 @@ final class RestCluster implements AutoCloseable {
     private final HttpClient http = HttpClient.newHttpClient();
 
     RestCluster(Path directory, int count, PeerCall.Interceptor... peerCalls) throws Exception {
-        members =
-                new Members(count).withPort("rest").with("rest.origins", ORIGIN).with("raft.election-timeout", "5s");
+        this(directory, new Members(count), peerCalls);
+    }
+
+    RestCluster(Path directory, Members stopped, PeerCall.Interceptor... peerCalls) throws Exception {
+        members = stopped.withPort("rest").with("rest.origins", ORIGIN).with("raft.election-timeout", "5s");
         members.startAll(directory, peerCalls);
         client = members.client().build();
     }

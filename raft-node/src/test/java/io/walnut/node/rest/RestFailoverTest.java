@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.client.ClusterMembers;
+import io.walnut.node.Members;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -101,6 +102,33 @@ class RestFailoverTest {
                 stopped.get();
             }
             assertThat(cluster.at(leader).get("records/a").values()).containsExactly("x");
+        }
+    }
+
+    @Test
+    void duringItsStopDelayAFormerLeaderServesButKeepsNoConnection(@TempDir Path directory) throws Exception {
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor();
+                RestCluster cluster = new RestCluster(directory, new Members(3).with("node.stop-delay", "5m"))) {
+            int leader = cluster.leader();
+            var node = cluster.members.node(leader);
+            cluster.at(leader).put("logs/a").expect(201);
+            var stopped = threads.submit(() -> {
+                node.stop();
+                return true;
+            });
+            try {
+                await("the node is not ready", () -> !node.health().ready());
+
+                cluster.at(leader).post("records/a", "during the handover").expect(200);
+                try (Socket late = postWithoutBody(cluster.port(leader))) {
+                    late.getOutputStream().write('x');
+                    assertThat(late.getInputStream()).asString(UTF_8).contains("HTTP/1.1 200", "connection: close");
+                }
+                assertThat(cluster.at(leader).get("records/a").values()).containsExactly("during the handover", "x");
+                assertThat(stopped).isNotDone();
+            } finally {
+                stopped.cancel(true);
+            }
         }
     }
 

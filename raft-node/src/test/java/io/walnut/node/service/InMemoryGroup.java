@@ -25,6 +25,8 @@ public final class InMemoryGroup implements AutoCloseable {
             "test",
             "n1",
             "",
+            "",
+            "",
             0,
             "leader",
             1,

@@ -16,7 +16,9 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -117,6 +119,8 @@ public final class ClusterCommand implements Runnable {
             }
             client.output.print(terminal, COLUMNS, rows);
             if (client.output == Output.TABLE) {
+                printPlaces("machine", rows);
+                printPlaces("zone", rows);
                 printAlarms(seen);
             }
             List<String> failures = rows.stream()
@@ -137,6 +141,20 @@ public final class ClusterCommand implements Runnable {
             return rows.stream().anyMatch(row -> "leader".equals(row.get("role"))) ? ExitCode.OK : ExitCode.UNAVAILABLE;
         }
 
+        private void printPlaces(String field, List<Map<String, @Nullable Object>> rows) throws IOException {
+            Map<String, String> nodes = new TreeMap<>();
+            rows.stream()
+                    .filter(row -> row.get(field) != null)
+                    .forEach(row -> nodes.merge(
+                            String.valueOf(row.get(field)), String.valueOf(row.get("node")), (a, b) -> a + ", " + b));
+            if (!nodes.isEmpty()) {
+                terminal.print(Printable.of(nodes.entrySet().stream()
+                        .map(place -> place.getKey() + " (" + place.getValue() + ")")
+                        .collect(Collectors.joining(", ", field + "s: ", ""))));
+                terminal.flush();
+            }
+        }
+
         /** Below the table, so that its columns stay where scripts expect them. */
         private void printAlarms(ClusterStatus seen) throws IOException {
             List<String> alarms = seen.members().stream()
@@ -155,6 +173,8 @@ public final class ClusterCommand implements Runnable {
             row.put("cluster", clusterId);
             COLUMNS.forEach(column -> row.put(column, null));
             row.put("alarms", member.alarms());
+            row.put("machine", null);
+            row.put("zone", null);
             row.put("node", member.id());
             row.put("address", member.clientAddress());
             ClusterStatus own = survey.answerOf(member);
@@ -177,6 +197,8 @@ public final class ClusterCommand implements Runnable {
                             ? "damaged"
                             : own.storageFull() ? "full" : own.storageSlow() ? "slow" : "ok");
             row.put("version", own.version());
+            row.put("machine", own.machine().isEmpty() ? null : own.machine());
+            row.put("zone", own.zone().isEmpty() ? null : own.zone());
             row.put("error", own.notReady().isEmpty() ? null : own.notReady());
             return row;
         }

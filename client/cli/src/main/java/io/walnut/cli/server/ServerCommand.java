@@ -49,7 +49,7 @@ public final class ServerCommand implements Callable<Integer> {
     /** Neither an option nor the name of a file with arguments, and without quotes or escapes. */
     private static final Pattern PLAIN_VALUE = Pattern.compile("[\\w./][\\w./:,=-]*");
 
-    /** The process ends after this time even if the node has not stopped. Kubernetes and systemd wait for at least 10 s. */
+    /** The process ends this long after {@code node.stop-delay}, even if the node has not stopped. Kubernetes and systemd wait for at least 10 s. */
     private static final Duration STOP_LIMIT = Duration.ofMillis(9_500);
 
     private static final Logger LOG = LoggerFactory.getLogger(ServerCommand.class);
@@ -136,19 +136,22 @@ public final class ServerCommand implements Callable<Integer> {
 
     private static void run(NodeConfig config) throws StartException, InterruptedException {
         Node node = Node.start(config, ServerCommand::fail);
-        Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().name("stop").unstarted(() -> stop(node)));
+        Runtime.getRuntime()
+                .addShutdownHook(Thread.ofPlatform()
+                        .name("stop")
+                        .unstarted(() -> stop(node, STOP_LIMIT.plus(config.stopDelay()))));
         // Waits for ever. The shutdown hook ends the process.
         new CountDownLatch(1).await();
     }
 
-    private static void stop(Node node) {
+    private static void stop(Node node, Duration limit) {
         Thread.ofPlatform().daemon().name("stop-limit").start(() -> {
             try {
-                Thread.sleep(STOP_LIMIT);
+                Thread.sleep(limit);
             } catch (InterruptedException e) {
                 return;
             }
-            LOG.error("the node did not stop within {}; ending the process", STOP_LIMIT);
+            LOG.error("the node did not stop within {}; ending the process", limit);
             Runtime.getRuntime().halt(EXIT_FAILED);
         });
         silenceRatis();

@@ -77,6 +77,8 @@ record ClusterRoutes(NodeConfig config, ClusterOperations cluster, StatusPoll po
         json.put("role", status.role())
                 .put("term", status.term())
                 .put("version", status.version())
+                .put("machine", status.machine())
+                .put("zone", status.zone())
                 .put("started_ms", status.started().toEpochMilli())
                 .put("commit_index", status.commitIndex())
                 .put("applied_index", status.appliedIndex())

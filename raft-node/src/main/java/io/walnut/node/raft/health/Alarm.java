@@ -32,7 +32,11 @@ public record Alarm(String node, Kind kind, long sinceMs, boolean cleared) {
         ARCHIVE_SHARED(
                 "another copy of the cluster's data directories has used tier.location, so no pack is deleted; see 'walnut cluster archive'"),
         ERASURE(
-                "removed records may stay in the member's files for longer than storage.erase-within allows; see the member's log");
+                "removed records may stay in the member's files for longer than storage.erase-within allows; see the member's log"),
+        SHARED_MACHINE(
+                "so many voters run on the member's machine that its failure would stop the cluster; move one of them"),
+        SHARED_ZONE(
+                "so many voters run in the member's zone that its failure would stop the cluster; spread them over three zones");
 
         private final String advice;
 

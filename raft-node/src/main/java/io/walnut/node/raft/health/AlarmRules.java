@@ -3,11 +3,13 @@ package io.walnut.node.raft.health;
 import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.transport.HealthReport;
 import io.walnut.node.raft.transport.MemberReading;
+import io.walnut.node.raft.transport.Placement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 
 /** Decides on the leader which alarms to raise. A new instance is used for each term, and after a pause of the process. Not thread-safe. */
 public final class AlarmRules {
@@ -38,8 +40,27 @@ public final class AlarmRules {
                     member.node(),
                     member.answers() ? ofAnswering(nowNanos, member, members) : ofSilent(nowNanos, member.node()));
         }
+        List<MemberReading> voters =
+                members.stream().filter(MemberReading::votes).toList();
+        for (MemberReading voter : voters) {
+            int bits = ofPlace(voter, voters, Alarm.Kind.SHARED_MACHINE, Placement::machine)
+                    | ofPlace(voter, voters, Alarm.Kind.SHARED_ZONE, Placement::zone);
+            causes.merge(voter.node(), bits, (known, shared) -> known | shared);
+        }
         silentSince.keySet().retainAll(causes.keySet());
         return causes;
+    }
+
+    /** A silent voter that has the alarm is assumed to be where it was, so that a restart does not end the alarm of the others. */
+    private int ofPlace(
+            MemberReading voter, List<MemberReading> voters, Alarm.Kind kind, Function<Placement, String> name) {
+        String place = voter.health() == null ? "" : name.apply(voter.health().placement());
+        long together = voters.stream()
+                .filter(other -> other.health() == null
+                        ? board.has(other.node(), kind) && board.has(voter.node(), kind)
+                        : name.apply(other.health().placement()).equals(place))
+                .count();
+        return !place.isEmpty() && together > 1 && 2 * together >= voters.size() ? kind.bit() : 0;
     }
 
     /** A member that stops answering keeps its alarms, except the one that only a leader can have. */

@@ -4,6 +4,7 @@ import io.walnut.node.raft.repair.StorageMaintenance;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.raft.transport.HealthReport;
 import io.walnut.node.raft.transport.MemberReading;
+import io.walnut.node.raft.transport.Placement;
 import io.walnut.node.security.AccessControl;
 import io.walnut.wal.logs.StateVersion;
 import java.time.InstantSource;
@@ -15,6 +16,7 @@ import java.util.function.Supplier;
  * up to date. Thread-safe, and never waits for the disk.
  */
 public final class MemberHealth {
+    private final Placement placement;
     private final FreeSpaceMonitor freeSpace;
     private final SyncTimes syncs;
     private final StorageMaintenance maintenance;
@@ -31,12 +33,14 @@ public final class MemberHealth {
 
     public MemberHealth(
             String nodeId,
+            Placement placement,
             FreeSpaceMonitor freeSpace,
             SyncTimes syncs,
             StorageMaintenance maintenance,
             Supplier<Optional<String>> missingEntries,
             AccessControl access,
             InstantSource clock) {
+        this.placement = placement;
         this.freeSpace = freeSpace;
         this.syncs = syncs;
         this.maintenance = maintenance;
@@ -99,7 +103,7 @@ public final class MemberHealth {
     }
 
     HealthReport report() {
-        return new HealthReport(troubles(), syncs.micros(), syncs.areSlow(), clock.millis(), alarms.hash());
+        return new HealthReport(troubles(), syncs.micros(), syncs.areSlow(), clock.millis(), alarms.hash(), placement);
     }
 
     /** Returns the {@linkplain Alarm.Kind#bit bits} of the alarms that this member can detect by itself. */

@@ -13,6 +13,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.LeaderSeam;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
 import org.jspecify.annotations.Nullable;
 
@@ -30,11 +31,14 @@ public record FollowerFields(
         @Nullable HealthReport health) {
     private static final int STORAGE_FULL = 7421;
     private static final int STATE_VERSION = 7422;
-    /** Repeated: the components of {@link HealthReport} in their order. */
+    /** Repeated: the numbers of {@link HealthReport} in their order. */
     private static final int HEALTH = 7423;
 
     /** In KiB. */
     private static final int HEAP_LIMIT = 7426;
+
+    /** Repeated: the machine and the zone. */
+    private static final int PLACEMENT = 7427;
 
     /** Returns an interceptor that adds the current fields to this member's answers. */
     public static PeerCall.Interceptor from(Supplier<FollowerFields> self) {
@@ -115,6 +119,12 @@ public record FollowerFields(
                             .addVarint(health.clockMs())
                             .addVarint(health.alarmsHash())
                             .build());
+            fields.mergeLengthDelimitedField(
+                            PLACEMENT,
+                            ByteString.copyFromUtf8(health.placement().machine()))
+                    .mergeLengthDelimitedField(
+                            PLACEMENT,
+                            ByteString.copyFromUtf8(health.placement().zone()));
         }
         return reply.toBuilder().setUnknownFields(fields.build()).build();
     }
@@ -129,13 +139,21 @@ public record FollowerFields(
                                 parts.get(1),
                                 parts.get(2) != 0,
                                 parts.get(3),
-                                parts.get(4).intValue())
+                                parts.get(4).intValue(),
+                                placementOf(reply))
                         .heardBetween(askedMs, answeredMs);
         return new FollowerFields(
                 field(reply, STORAGE_FULL) != 0,
                 field(reply, STATE_VERSION),
                 (long) field(reply, HEAP_LIMIT) << 10,
                 health);
+    }
+
+    private static Placement placementOf(AppendEntriesReplyProto reply) {
+        List<ByteString> names = reply.getUnknownFields().getField(PLACEMENT).getLengthDelimitedList();
+        return names.size() < 2
+                ? Placement.UNKNOWN
+                : new Placement(names.get(0).toStringUtf8(), names.get(1).toStringUtf8());
     }
 
     static int stateVersionOf(AppendEntriesReplyProto reply) {

@@ -10,10 +10,11 @@ package io.walnut.node.raft.transport;
  *     leader's clock
  * @param alarmsHash the hash of its copy of the cluster's alarms
  */
-public record HealthReport(int troubles, long syncMicros, boolean slowSyncs, long clockMs, int alarmsHash) {
+public record HealthReport(
+        int troubles, long syncMicros, boolean slowSyncs, long clockMs, int alarmsHash, Placement placement) {
     /** Makes the clock relative to the caller's. Taking the times of both request and answer keeps a delay from raising an alarm. */
     public HealthReport heardBetween(long askedMs, long answeredMs) {
         long ahead = clockMs - Math.clamp(clockMs, Math.min(askedMs, answeredMs), Math.max(askedMs, answeredMs));
-        return new HealthReport(troubles, syncMicros, slowSyncs, ahead, alarmsHash);
+        return new HealthReport(troubles, syncMicros, slowSyncs, ahead, alarmsHash, placement);
     }
 }

@@ -233,7 +233,7 @@ public final class RestExchange implements CallContext.Source {
     private void writeHead(HttpResponse head, boolean delimited) throws IOException {
         enter(Phase.RESPONDING);
         keepAlive = delimited
-                && (!isStopping() || connection.hasInput())
+                && (connection.port.keepAlive || connection.hasInput())
                 && bodyRead
                 && HttpUtil.isKeepAlive(request)
                 && !connection.socket.isUnauthenticated();

@@ -50,6 +50,7 @@ public final class RestPort implements AutoCloseable {
 
     final Set<RestConnection> connections = ConcurrentHashMap.newKeySet();
     volatile boolean stopping;
+    volatile boolean keepAlive = true;
     private final ConnectionGate gate;
     private final PortThreads threads =
             new PortThreads("rest-port", Runtime.getRuntime().availableProcessors());
@@ -77,9 +78,15 @@ public final class RestPort implements AutoCloseable {
         }
     }
 
+    /** Closes each connection after its next response, so that the client asks its load balancer for a node again. */
+    public void disableKeepAlive() {
+        keepAlive = false;
+    }
+
     /** Refuses new connections, and lets the others finish their requests. A request that takes too long gets an error response. */
     public void drain() throws InterruptedException {
         threads.stopListening();
+        disableKeepAlive();
         stopping = true;
         connections.forEach(RestConnection::wake);
         awaitConnections(DRAIN);

@@ -33,6 +33,7 @@ public final class ClusterOperations {
     private final NodeConfig config;
     private final String version;
     private final long startedMs;
+    private volatile boolean stopping;
 
     /** A member of the group. */
     public record MemberEntry(String id, String state, String clientAddress, String peerAddress) {
@@ -142,6 +143,11 @@ public final class ClusterOperations {
         return reports.announce(group, member, announcement);
     }
 
+    /** From now on, the status says that this node is not ready. */
+    public void reportStopping() {
+        stopping = true;
+    }
+
     /** Returns the complete status, which may name any log. For a caller, use {@link NodeService#status}. */
     public NodeStatus unfilteredStatus() {
         RaftStatus status = group.status();
@@ -170,6 +176,8 @@ public final class ClusterOperations {
         return new NodeStatus(
                 config.clusterId(),
                 config.nodeId(),
+                config.machine(),
+                config.zone(),
                 version,
                 startedMs,
                 ownRole,
@@ -182,7 +190,7 @@ public final class ClusterOperations {
                 atLeastZero(status.snapshotIndex()),
                 group.health().storageFull().isPresent(),
                 group.health().slowDisk().isPresent(),
-                status.whyNotReady(group.isReadyLeader()).orElse(""),
+                status.whyNotReady(group.isReadyLeader()).orElse(stopping ? "the node is stopping" : ""),
                 group.storage().damagedPlaces(),
                 StateVersion.latest(),
                 diskSpace(),

@@ -9,6 +9,7 @@ import {roleOf} from './history.js';
 const ALARMS = {
   'no-space': 'No space', 'damage': 'Damage', 'lost-records': 'Lost records', 'slow-disk': 'Slow disk',
   'clock': 'Clock', 'lagging': 'Lagging', 'unreachable': 'Unreachable', 'security': 'Security',
+  'shared-machine': 'Shared machine', 'shared-zone': 'Shared zone',
 };
 
 export function showOverview(history, alarms, may) {
@@ -58,6 +59,7 @@ function memberFacts(member, history) {
       ['Free', member.free_bytes === undefined ? '–' : size(member.free_bytes)],
     ]),
     h('p', {class: 'muted small'}, `term ${member.term} · up ${span(history.cluster.time_ms - member.started_ms)} · ${member.version}`),
+    ...['machine', 'zone'].filter(place => member[place]).map(place => h('p', {class: 'muted small'}, `${place} ${member[place]}`)),
   ];
 }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.raft.transport.HealthReport;
 import io.walnut.node.raft.transport.MemberReading;
+import io.walnut.node.raft.transport.Placement;
 import io.walnut.wal.WalObserver;
 import java.io.IOException;
 import java.util.List;
@@ -18,7 +19,11 @@ class AlarmRulesTest {
 
     private static MemberReading member(String id, long syncMicros, long clockMs) {
         return new MemberReading(
-                id, true, true, Long.MAX_VALUE, new HealthReport(0, syncMicros, syncMicros >= 40_000, clockMs, 0));
+                id,
+                true,
+                true,
+                Long.MAX_VALUE,
+                new HealthReport(0, syncMicros, syncMicros >= 40_000, clockMs, 0, Placement.UNKNOWN));
     }
 
     private static MemberReading well(String id) {
@@ -33,13 +38,38 @@ class AlarmRulesTest {
                 .toList();
     }
 
+    private static MemberReading placed(String id, boolean votes, String machine, String zone) {
+        return new MemberReading(
+                id, votes, true, Long.MAX_VALUE, new HealthReport(0, 500, false, 0, 0, new Placement(machine, zone)));
+    }
+
+    @Test
+    void aPlaceWithHalfOfTheVotersRaisesAnAlarmThatOutlastsARestart() {
+        MemberReading n1 = placed("n1", true, "a", "east");
+        MemberReading n3 = placed("n3", true, "c", "north");
+        MemberReading beside = placed("n2", true, "a", "");
+
+        assertThat(at(0, n1)).isEmpty();
+        assertThat(at(0, n1, n3, placed("learner", false, "a", "east"))).isEmpty();
+        assertThat(at(0, n1, beside, n3, well("n4"), well("n5"))).isEmpty();
+        assertThat(at(0, n1, beside, n3)).containsExactly("n1 shared-machine", "n2 shared-machine");
+        assertThat(at(1, n1, new MemberReading("n2", true, false, 0, null), n3))
+                .containsExactly("n1 shared-machine", "n2 shared-machine");
+        assertThat(at(2, n1, placed("n2", true, "b", "north"), n3)).containsExactly("n2 shared-zone", "n3 shared-zone");
+        assertThat(at(3, n1, placed("n2", true, "b", "west"), n3)).isEmpty();
+    }
+
     @Test
     void aSilentMemberKeepsItsAlarmsAlsoAtTheNextLeader() {
         MemberReading silent = new MemberReading("n2", true, false, 0, null);
         assertThat(at(
                         0,
                         new MemberReading(
-                                "n2", true, true, 0, new HealthReport(Alarm.Kind.NO_SPACE.bit(), 0, false, 0, 0))))
+                                "n2",
+                                true,
+                                true,
+                                0,
+                                new HealthReport(Alarm.Kind.NO_SPACE.bit(), 0, false, 0, 0, Placement.UNKNOWN))))
                 .containsExactly("n2 no-space");
         assertThat(at(1, silent)).containsExactly("n2 no-space");
         assertThat(at(6, silent)).containsExactly("n2 no-space", "n2 unreachable");
@@ -65,7 +95,7 @@ class AlarmRulesTest {
         assertThat(at(0, well("n1"), member("n2", 0, 60_000), member("n3", 0, 61_000)))
                 .containsExactly("n1 clock");
         assertThat(at(1, well("n1"), member("n2", 0, -4_000), well("n3"))).isEmpty();
-        HealthReport said = new HealthReport(0, 0, false, 100_000, 0);
+        HealthReport said = new HealthReport(0, 0, false, 100_000, 0, Placement.UNKNOWN);
         assertThat(said.heardBetween(0, 200_000).clockMs()).as("a slow answer").isZero();
         assertThat(said.heardBetween(0, 10_000).clockMs()).isEqualTo(90_000);
         assertThat(said.heardBetween(110_000, 200_000).clockMs()).isEqualTo(-10_000);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.raft.transport.HealthReport;
 import io.walnut.node.raft.transport.MemberReading;
+import io.walnut.node.raft.transport.Placement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -163,6 +164,11 @@ class LeadershipPolicyTest {
     }
 
     private static MemberReading reading(String node, long syncMicros) {
-        return new MemberReading(node, true, true, 9, new HealthReport(0, syncMicros, syncMicros == SLOW_MICROS, 0, 0));
+        return new MemberReading(
+                node,
+                true,
+                true,
+                9,
+                new HealthReport(0, syncMicros, syncMicros == SLOW_MICROS, 0, 0, Placement.UNKNOWN));
     }
 }
