@@ -13,6 +13,7 @@ import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.Applier;
+import org.apache.ratis.server.impl.ElectionPause;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.IOUtils;
 import org.apache.ratis.util.TimeDuration;
@@ -73,5 +74,10 @@ record RatisConsensus(RaftServer.Division division) implements Consensus {
     @Override
     public CompletableFuture<ByteString> call(String member, String name, ByteString request) {
         return PeerRequests.call(division, member, name, request);
+    }
+
+    @Override
+    public void stepDown() {
+        ElectionPause.stepDown(division);
     }
 }

@@ -28,6 +28,9 @@ public interface Consensus {
     /** Takes a snapshot of the applied state and returns its index. Durable on return. */
     long takeSnapshot() throws IOException;
 
+    /** Makes this member a follower soon, if it leads. */
+    void stepDown();
+
     /** Sends a named request to another member. Does not block. */
     CompletableFuture<ByteString> call(String member, String name, ByteString request);
 }

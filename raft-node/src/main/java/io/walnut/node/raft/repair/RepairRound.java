@@ -167,6 +167,9 @@ final class RepairRound {
                     changed = true;
                     return;
                 }
+                if (index > store.log().getLastCommittedIndex()) {
+                    store.raft().stepDown(); // a leader could commit nothing more, and only a follower gets a snapshot
+                }
                 missing.add(index, index + 1);
                 cannotSend(index);
                 needsSnapshot |= fetcher.needsSnapshot(index);

@@ -437,6 +437,14 @@ final class SimulatedMember implements Consensus {
 
     /** Absent members do not count, as if they were thousands of entries behind. */
     @Override
+    public void stepDown() {
+        if (leads()) {
+            scheduler.say(this + " steps down.");
+            leader = "";
+        }
+    }
+
+    @Override
     public long committedEverywhere() {
         return raft.members.stream()
                 .filter(this::reaches)
