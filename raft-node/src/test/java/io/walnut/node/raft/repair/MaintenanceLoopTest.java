@@ -124,6 +124,21 @@ class MaintenanceLoopTest {
     }
 
     @Test
+    void aLeaderStepsDownIfNoMemberCanSupplyAnEntryThatItMustCommit() throws IOException {
+        world.raft.markCommit(n1);
+        world.raft.markCommit(n1);
+        flip(4);
+
+        n1.maintenance.scrub();
+        while (n1.stepJob()) {
+            scheduler.jump(Duration.ofMillis(10));
+        }
+
+        assertThat(n1.leads()).isFalse();
+        world.finish();
+    }
+
+    @Test
     void erasingWaitsForFreeSpaceAndItsAlarmOutlastsARestart() throws IOException {
         n1.eraseWithin = Duration.ofMinutes(4);
         n1.freeBytes = 2 * n1.store.segmentBytes();
