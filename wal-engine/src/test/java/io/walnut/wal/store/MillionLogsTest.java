@@ -68,15 +68,18 @@ class MillionLogsTest {
     /** The index alone, as an open loads it. */
     private void measureIndex(long names) throws IOException {
         long empty = usedBytes();
-        LogStateMachine index = new ImageFiles(FileChannelStorage.at(directory))
-                .newest()
-                .orElseThrow()
-                .index();
-        long each = (usedBytes() - empty - names) / LOGS;
-        System.out.println(
-                "idle log with " + RECORDS + " records: " + each + " bytes beside the characters of its name");
-        assertThat(index.size()).isEqualTo(LOGS);
-        assertThat(each).isLessThan(200);
+        var storage = FileChannelStorage.at(directory);
+        var images = new ImageFiles(storage);
+        LogStateMachine index = images.newest().orElseThrow().index();
+        // The image has only the logs that have changed since the last index file.
+        try (storage;
+                var _ = new StoreIndexMaintenance(index, storage, images, LogStoreOptions.defaults())) {
+            long each = (usedBytes() - empty - names) / LOGS;
+            System.out.println(
+                    "idle log with " + RECORDS + " records: " + each + " bytes beside the characters of its name");
+            assertThat(index.size()).isEqualTo(LOGS);
+            assertThat(each).isLessThan(200);
+        }
     }
 
     private interface Act {
