@@ -14,11 +14,8 @@ import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 
 /**
  * Runs a change at the leader, whichever node has received it. It repeats a change only if the last attempt certainly had no effect.
@@ -32,29 +29,16 @@ import java.util.function.BooleanSupplier;
  * Numbers and strings are in the format of {@link DataOutputStream}. A map is its size, followed by its keys and values.
  */
 record ChangeForwarder(String nodeId, ForwardedCalls forwarded, LogEndpoints endpoints, NodeMetrics metrics) {
-    /** Long enough for an election, because scripts and web hooks often do not retry. */
-    private static final Duration WAIT_FOR_LEADER = Duration.ofSeconds(10);
-
-    private static final long FIRST_PAUSE_MS = 20;
-    private static final long LONGEST_PAUSE_MS = 500;
-
-    /** @param keepTrying whether the client still waits, and the node is not stopping */
-    RestResponse run(CallContext call, String address, RestRequest request, byte[] body, BooleanSupplier keepTrying)
-            throws IOException, ServiceException, InterruptedException {
-        long deadline = System.nanoTime() + WAIT_FOR_LEADER.toNanos();
-        for (long pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+    RestResponse run(CallContext call, String address, RestRequest request, byte[] body, LeaderWait wait)
+            throws IOException, ServiceException {
+        RestResponse response;
+        do {
             call.requireValidToken();
-            RestResponse response = forwarded.isLeader(nodeId)
+            response = forwarded.isLeader(nodeId)
                     ? endpoints.answer(call, request, body)
                     : forward(call, address, request, body);
-            if (response.status() != ProblemException.UNAVAILABLE || System.nanoTime() - deadline > 0) {
-                return response;
-            }
-            TimeUnit.MILLISECONDS.sleep(pauseMs);
-            if (!keepTrying.getAsBoolean()) {
-                return response;
-            }
-        }
+        } while (response.status() == ProblemException.UNAVAILABLE && wait.pause());
+        return response;
     }
 
     private RestResponse forward(CallContext call, String address, RestRequest request, byte[] body)

@@ -41,21 +41,26 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
     /** Returns the response, which may be an error. */
     RestResponse answer(CallContext call, RestRequest request, byte[] body) {
         try {
-            return switch (request.route()) {
-                case APPEND -> append(call, request, body);
-                case CREATE_LOG -> create(call, request, body);
-                case LIST_LOGS -> list(call, request);
-                case DESCRIBE_LOG -> describe(call, request);
-                case GET_KEY -> getKey(call, request);
-                case GET_CURSOR -> getCursor(call, request);
-                case COMMIT_CURSOR -> commitCursor(call, request);
-                case REMOVE_CURSOR -> removeCursor(call, request);
-                case GET_OPENAPI -> openApi();
-                case READ, TAIL -> throw new IllegalArgumentException(request.route() + " is streamed");
-            };
+            return run(call, request, body);
         } catch (ServiceException | ProblemException | IOException | RuntimeException e) {
             return ProblemException.of(e).response();
         }
+    }
+
+    RestResponse run(CallContext call, RestRequest request, byte[] body)
+            throws IOException, ServiceException, ProblemException {
+        return switch (request.route()) {
+            case APPEND -> append(call, request, body);
+            case CREATE_LOG -> create(call, request, body);
+            case LIST_LOGS -> list(call, request);
+            case DESCRIBE_LOG -> describe(call, request);
+            case GET_KEY -> getKey(call, request);
+            case GET_CURSOR -> getCursor(call, request);
+            case COMMIT_CURSOR -> commitCursor(call, request);
+            case REMOVE_CURSOR -> removeCursor(call, request);
+            case GET_OPENAPI -> openApi();
+            case READ, TAIL -> throw new IllegalArgumentException(request.route() + " is streamed");
+        };
     }
 
     private RestResponse append(CallContext call, RestRequest request, byte[] body) throws ProblemException {

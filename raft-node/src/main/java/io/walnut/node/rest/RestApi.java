@@ -93,13 +93,9 @@ public final class RestApi implements RestPort.Handler {
             call.authorize(route.operation, request.log()); // before the body takes any memory
             byte[] body = readBody(exchange, route);
             if (route.isChange()) {
-                change(call, request, body, exchange);
-            } else if (route == RestRoute.TAIL) {
-                reads.tail(call, request, exchange);
-            } else if (route == RestRoute.READ) {
-                reads.read(call, request, exchange);
+                exchange.respond(changes.run(call, exchange.address(), request, body, new LeaderWait(exchange)));
             } else {
-                query(call, request, exchange);
+                read(call, request, exchange);
             }
         } catch (ServiceException | ProblemException e) {
             if (route == RestRoute.TAIL) {
@@ -145,19 +141,28 @@ public final class RestApi implements RestPort.Handler {
         return body;
     }
 
-    private void change(CallContext call, RestRequest request, byte[] body, RestExchange exchange)
-            throws IOException, ServiceException {
-        try {
-            exchange.respond(changes.run(
-                    call, exchange.address(), request, body, () -> exchange.isOpen() && !exchange.isStopping()));
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IOException(e);
+    private void read(CallContext call, RestRequest request, RestExchange exchange)
+            throws IOException, ServiceException, ProblemException {
+        for (var wait = new LeaderWait(exchange); ; ) {
+            try {
+                switch (request.route()) {
+                    case TAIL -> reads.tail(call, request, exchange);
+                    case READ -> reads.read(call, request, exchange);
+                    default -> query(call, request, exchange);
+                }
+                return;
+            } catch (ServiceException e) {
+                boolean passing =
+                        e.code() == ServiceException.Code.NOT_LEADER || e.code() == ServiceException.Code.UNAVAILABLE;
+                if (!passing || exchange.isStreaming() || !wait.pause()) {
+                    throw e;
+                }
+            }
         }
     }
 
     private void query(CallContext call, RestRequest request, RestExchange exchange)
-            throws IOException, ProblemException {
+            throws IOException, ServiceException, ProblemException {
         for (int missing = tryQuery(call, request, exchange);
                 missing > 0;
                 missing = tryQuery(call, request, exchange)) {
@@ -166,8 +171,9 @@ public final class RestApi implements RestPort.Handler {
     }
 
     /** Sends the response and returns 0. If the port has no memory for the response, drops it and returns how many bytes it needs. */
-    private int tryQuery(CallContext call, RestRequest request, RestExchange exchange) throws IOException {
-        RestResponse response = logs.answer(call, request, new byte[0]);
+    private int tryQuery(CallContext call, RestRequest request, RestExchange exchange)
+            throws IOException, ServiceException, ProblemException {
+        RestResponse response = logs.run(call, request, new byte[0]);
         int bytes = 2 * response.body().length();
         if (!exchange.responseMemory().tryUse(bytes)) {
             return bytes;

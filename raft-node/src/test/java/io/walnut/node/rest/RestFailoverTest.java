@@ -10,7 +10,9 @@ import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.net.http.HttpClient;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
@@ -72,6 +74,26 @@ class RestFailoverTest {
             queued.get().expect(200);
             read.get().expect(200);
             assertThat(api.get("records/a").values()).containsExactly("queued");
+        }
+    }
+
+    @Test
+    void readsWaitForTheFirstLeader(@TempDir Path directory) throws Exception {
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor();
+                var http = HttpClient.newHttpClient();
+                Members members = new Members(3).withPort("rest")) {
+            members.start(1, members.config(1, directory, Map.of()));
+            RestCalls api = new RestCalls(http, "http://127.0.0.1:" + members.port(1, "rest"));
+            api.get("openapi.yaml").expect(200);
+            var reads = Stream.of("logs/a", "records/a")
+                    .map(path -> threads.submit(() -> api.get(path)))
+                    .toList();
+
+            members.start(2, members.config(2, directory, Map.of()));
+
+            for (var read : reads) {
+                read.get().expect(404, "log_not_found");
+            }
         }
     }
 
