@@ -23,7 +23,8 @@ jobs:
 
   slice:
     needs: list
-    runs-on: ubuntu-24.04
+    # The cluster of three machines needs cgroup v1, which GitHub's runners lack. Without this variable, its slices report that.
+    runs-on: ${{ startsWith(matrix.slice, 'kubernetes') && !contains(matrix.slice, 'chart') && vars.CGROUP_V1_RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: 55
     strategy:
       fail-fast: false
@@ -42,7 +43,7 @@ jobs:
           java-version: 25
       # With --docker, the cluster runs the images that this machine builds.
       - name: Start Kubernetes
-        if: startsWith(matrix.slice, 'kubernetes')
+        if: startsWith(matrix.slice, 'kubernetes-chart')
         run: |
           curl -fsSL -o "$RUNNER_TEMP/k3s.sh" https://get.k3s.io
           INSTALL_K3S_CHANNEL=v1.34 sh "$RUNNER_TEMP/k3s.sh" --docker --disable=traefik,metrics-server

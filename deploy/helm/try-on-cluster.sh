@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds the image and runs KubernetesTest, which docs/internals/testing-hosts.md describes. It deletes the namespace walnut-test and drains
-# a node, so give it a cluster for tests.
+# Builds the image and runs ChartLifecycleTest, which docs/internals/testing-hosts.md describes. It deletes the namespace walnut-test,
+# so give it a cluster for tests.
 # The cluster must run the images of this machine's Docker engine, serve node ports at 127.0.0.1, and have a default storage class.
 # Usage: try-on-cluster.sh KUBECONFIG [VALUES [TESTS]]
 #   VALUES: a file with what the cluster needs, such as persistence.takeOwnership. TESTS: a selection, as for -Dtest.
@@ -17,5 +17,5 @@ done
 cd "$root"
 mvn -q -B -ntp -DskipTests -pl deploy -am package
 deploy/docker/build-image.sh
-exec mvn -B -ntp -Pkubernetes -pl deploy -am test -Dtest="${3:-KubernetesTest}" -Dsurefire.failIfNoSpecifiedTests=false \
+exec mvn -B -ntp -Pkubernetes -pl deploy -am test -Dtest="${3:-ChartLifecycleTest}" -Dsurefire.failIfNoSpecifiedTests=false \
   -Dwalnut.values="$values"

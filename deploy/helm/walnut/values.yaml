@@ -20,6 +20,7 @@ clusterId: ""
 # DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local
 
+# The client and peer ports cannot be changed by an upgrade, and neither can the two values above.
 ports:
   client: 7420
   peer: 7421
@@ -35,6 +36,9 @@ rest:
 # The port for Kafka clients. Its other settings go under `config`, e.g. kafka: {partitions: 6}.
 kafka:
   enabled: false
+  # Whether each node advertises a service of its own, whose address outlives the pod. Empty = true, except with tls.existingSecret,
+  # whose certificate may lack the names of these services.
+  podServices:
   # With external.enabled: the host name or address at which outside clients reach a pod's service; {pod} stands for the pod's name.
   # It is added to the nodes' certificate. Empty = with NodePort, the address of the pod's machine, which TLS needs in tls.extraIPs;
   # with LoadBalancer, no Kafka clients from outside.
@@ -67,13 +71,15 @@ tls:
   # true, false or auto. With auto, a new release uses TLS, and an upgrade leaves it on or off as it is.
   enabled: auto
   # A secret with ca.crt, tls.crt and tls.key for the nodes, with the common name peer:*. Empty = the chart creates a CA and
-  # certificates, and keeps them over upgrades. `helm template` cannot keep them, and needs this value or issuerRef.
+  # certificates, and keeps them over upgrades.
   existingSecret: ""
   # A secret of the same form for `kubectl exec ... walnut`, with the common name admin:NAME. Empty = the chart issues one; with
   # existingSecret, commands in the pods can then only show the status, and scaling and `helm test` fail.
   adminSecret: ""
   # An issuer of cert-manager that issues the certificates instead of the chart, e.g. {name: walnut-ca, kind: Issuer}.
   issuerRef: {}
+  # What creates the chart's own CA and certificates: helm, or a job in the cluster. Empty = helm, but job for `helm template`.
+  issuedBy: ""
   # The remaining values are for the chart's own CA and for cert-manager.
   # Services that get a certificate: "orders" is client:orders in the secret <name>-client-orders.
   clients: []
@@ -111,6 +117,28 @@ tier:
   caSecret: ""
   # A secret with keys.json, from `walnut key-file create`. Empty = no encryption.
   encryptionSecret: ""
+
+# Scheduled backups.
+backup:
+  # s3://BUCKET/PREFIX, or pvc://CLAIM for an existing claim. The backups go into a folder with the cluster's id. Empty = off.
+  location: ""
+  schedule: "0 3 * * *"
+  # The number of backups to keep.
+  keep: 7
+  # As under `tier`. Empty = the value there.
+  region: ""
+  endpoint: ""
+  credentials: ""
+  credentialsSecret: ""
+  caSecret: ""
+  encryptionSecret: ""
+
+# Only for `helm template`; see "Restoring" in docs/operate/kubernetes.md.
+restore:
+  # The id of the cluster whose backups to restore.
+  from: ""
+  # Further options of `walnut restore`, e.g. [--to-time=2026-01-31T09:30:00Z].
+  options: []
 
 # Further configuration of every node, as in walnut.yaml (docs/reference/configuration.md), e.g. wal: {segment-size: 64MiB}.
 # Change ports with `ports`, not here, so that the services follow.
@@ -166,11 +194,21 @@ startupTimeoutSeconds: 3600
 
 terminationGracePeriodSeconds: 30
 
+# The pause between the restarts of a rolling change. It should cover the time for which your DNS servers cache a pod's old address.
+minReadySeconds: 30
+
+# Overrides the refusal of one change that could take the majority away. The refusal gives the value.
+acceptRisk: ""
+
+# Whether an init container asks the Kubernetes API for the zone of its machine. This creates a ClusterRole that may read nodes.
+# It is not needed if pods get the label topology.kubernetes.io/zone.
+lookUpZone: false
+
 # For all pods, including those of hooks and tests.
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
-# An existing service account. The pods get no token for the Kubernetes API.
+# An existing service account. The nodes get no token for the Kubernetes API.
 serviceAccountName: ""
 # Replaces the pods' securityContext as a whole. docs/operate/kubernetes.md has the value for OpenShift. Empty = {runAsNonRoot: true,
 # runAsUser: 7420, runAsGroup: 7420, fsGroup: 7420, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}.
@@ -183,5 +221,5 @@ affinity: {}
 # Further volumes and where the node's container mounts them, e.g. for backups. As `volumes` and `volumeMounts` of a pod.
 extraVolumes: []
 extraVolumeMounts: []
-# A constraint without a labelSelector gets that of the nodes. docs/operate/kubernetes.md has an example.
+# A constraint without a labelSelector gets that of the nodes. values-production.yaml has an example.
 topologySpreadConstraints: []

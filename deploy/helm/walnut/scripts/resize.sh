@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Makes the pods in WANTED the members. Members that are not pods of the StatefulSet NAME stay as they are.
 #   WANTED, INSTALLED  the pods after and before this change, each as ID=HOST:PEER_PORT:CLIENT_PORT,...
+#   ROLLBACK           set for a rollback, which does not wait for the cluster
 set -uo pipefail
 
 if [ -z "${INSTALLED:-}" ]; then
@@ -12,12 +13,13 @@ IFS=, read -ra installed <<<"$INSTALLED"
 
 # With the same size, this only completes or undoes an interrupted change. It must not block the upgrade that repairs a broken cluster.
 if [ ${#wanted[@]} = ${#installed[@]} ]; then
-  attempts=1 deadline=10s failure=0
+  attempts=1 deadline=5s failure=0
   advice="The number of pods stays the same, so the upgrade continues."
 else
   attempts=4 deadline=20s failure=1
   advice="The ${#installed[@]} pods stay as they are. Resolve the error above and repeat the upgrade, or roll it back."
 fi
+[ -z "${ROLLBACK:-}" ] || attempts=1
 
 cluster() {
   local attempt

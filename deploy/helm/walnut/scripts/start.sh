@@ -14,6 +14,7 @@ fi
 # A single node accepts a second member only if it runs with cluster.join=always. So it founds its cluster in a short run of its
 # own, which nobody can reach.
 found_alone() {
+  [ -z "$tls" ] || command -v openssl >/dev/null || { echo "A single node with TLS needs openssl; add it to the image." >&2; exit 1; }
   walnut "$@" --set node.bind-host=127.0.0.1 &
   local node=$!
   trap 'kill $node; exit' TERM

@@ -1,6 +1,7 @@
 {{/*
 The Kafka ports, as YAML. A key is absent if it does not apply:
   port           the port for clients inside Kubernetes
+  podServices    whether each pod has a service for that port, and advertises it
   externalPort   the port behind the pods' external services
   host           the advertised host of externalPort; empty for the address of the pod's machine
   firstNodePort  the advertised port of pod 0, if the services have node ports
@@ -14,6 +15,7 @@ The defaults of values.yaml are repeated here, because `helm upgrade --reuse-val
 {{- $kafka := dict }}
 {{- if $values.enabled }}
 {{- $_ := set $kafka "port" (.Values.ports.kafka | default 7423) }}
+{{- $_ := set $kafka "podServices" (ternary $values.podServices (empty (.Values.tls).existingSecret) (kindIs "bool" $values.podServices)) }}
 {{- if and $external.enabled (or $nodePorts $host) }}
 {{- $_ := set $kafka "externalPort" (.Values.ports.kafkaExternal | default 7424) }}
 {{- $_ := set $kafka "host" $host }}

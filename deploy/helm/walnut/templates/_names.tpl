@@ -44,3 +44,17 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- $name := include "walnut.name" . }}
 {{- range $i := until (include "walnut.replicas" . | int) }}{{ if $i }},{{ end }}{{ $name }}-{{ $i }}={{ $name }}-{{ $i }}.{{ $name }}-headless.{{ include "walnut.domain" $ }}:{{ $.Values.ports.peer }}:{{ $.Values.ports.client }}{{ end }}
 {{- end }}
+
+{{- define "walnut.clusterId" -}}
+{{ .Values.clusterId | default (printf "%s-%s" .Release.Namespace .Release.Name) }}
+{{- end }}
+
+{{/*
+Returns "true" if Helm can look at the cluster, which `helm template` cannot. Only a real cluster lists kinds among its API versions;
+that check comes first because helm-java would connect for the lookup.
+*/}}
+{{- define "walnut.seesCluster" -}}
+{{- if .Capabilities.APIVersions.Has "v1/PersistentVolumeClaim" }}
+{{- if lookup "v1" "PersistentVolumeClaim" .Release.Namespace "" }}true{{ end }}
+{{- end }}
+{{- end }}

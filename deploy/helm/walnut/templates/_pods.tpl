@@ -32,9 +32,6 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- with .Values.priorityClassName }}
 priorityClassName: {{ quote . }}
 {{- end }}
-{{- with .Values.serviceAccountName }}
-serviceAccountName: {{ quote . }}
-{{- end }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
@@ -43,84 +40,57 @@ imagePullSecrets:
 {{- end }}
 {{- end }}
 
-{{/*
-Takes (dict "root" $ "scripts" (list FILE...) "env" (list ...)) and returns the spec of a pod that runs these scripts as an admin.
-With "early", it runs before the release changes, when its secret may not exist yet.
-*/}}
-{{- define "walnut.jobPod" -}}
-{{- $root := .root }}
-{{- $security := include "walnut.security" $root | fromYaml -}}
-restartPolicy: Never
-{{ include "walnut.pod" $root }}
-containers:
-  - name: walnut
-    image: {{ include "walnut.image" $root | quote }}
-    imagePullPolicy: {{ $root.Values.image.pullPolicy }}
-    command:
-      - bash
-      - -c
-      - |
-        {{- range .scripts }}
-        {{- $root.Files.Get (print "scripts/" .) | trim | nindent 8 }}
-        {{- end }}
-    env:
-      - name: WALNUT_ENDPOINTS
-        value: {{ include "walnut.name" $root }}.{{ include "walnut.domain" $root }}:{{ $root.Values.ports.client }}
-      - {name: WALNUT_CLIENT_HEAP, value: 128m}
-      {{- if $security.secure }}
-      - {name: WALNUT_CLIENT_TLS_DIR, value: /etc/walnut-admin}
-      {{- end }}
-      {{- with concat (.env | default list) ($root.Values.extraEnv | default list) }}
-      {{- toYaml . | nindent 6 }}
-      {{- end }}
-    securityContext:
-      allowPrivilegeEscalation: false
-      readOnlyRootFilesystem: true
-      capabilities: {drop: [ALL]}
-    resources:
-      requests: {cpu: 250m, memory: 256Mi}
-      limits: {memory: 512Mi}
-    terminationMessagePolicy: FallbackToLogsOnError
-    volumeMounts:
-      - {name: tmp, mountPath: /tmp}
-      {{- if $security.secure }}
-      - {name: admin, mountPath: /etc/walnut-admin, readOnly: true}
-      {{- end }}
-volumes:
-  - name: tmp
-    emptyDir: {}
-  {{- if $security.secure }}
-  - name: admin
-    secret: {secretName: {{ quote $security.adminSecret }}, defaultMode: 288, optional: {{ .early | default false }}}
-  {{- end }}
+{{- define "walnut.containerSecurity" -}}
+{allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 {{- end }}
 
-{{/* Takes what walnut.jobPod takes, and "name", "hooks" and "seconds". Returns a job that runs resize.sh last. */}}
-{{- define "walnut.hook" -}}
-{{- $name := include "walnut.name" .root }}
-{{- $env := list
-    (dict "name" "NAME" "value" $name)
-    (dict "name" "WANTED" "value" (include "walnut.peers" .root))
-    (dict "name" "INSTALLED" "valueFrom" (dict "configMapKeyRef" (dict "name" (print $name "-members") "key" "peers" "optional" true)))
-    (dict "name" "WANTED_TEMPLATE" "value" (include "walnut.templateChecksum" .root))
-    (dict "name" "INSTALLED_TEMPLATE" "valueFrom" (dict "configMapKeyRef" (dict "name" (print $name "-members") "key" "template" "optional" true))) -}}
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ $name }}-{{ .name }}
-  labels:
-    {{- include "walnut.labels" .root | nindent 4 }}
-  annotations:
-    helm.sh/hook: {{ .hooks }}
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-spec:
-  backoffLimit: 0
-  activeDeadlineSeconds: {{ .seconds }}
-  ttlSecondsAfterFinished: 86400
-  template:
-    metadata:
-      labels:
-        {{- include "walnut.jobSelector" .root | nindent 8 }}
-    spec:
-      {{- include "walnut.jobPod" (set . "env" $env) | nindent 6 }}
+{{/* Takes (list $ FILE...) and returns the command that runs these scripts as one. */}}
+{{- define "walnut.command" -}}
+- bash
+- -c
+- |
+  {{- range rest . }}
+  {{- (first $).Files.Get (print "scripts/" .) | trim | nindent 2 }}
+  {{- end }}
+- {{ last . }}
+{{- end }}
+
+{{/* The source of the volume that api.sh expects at /var/run/api. */}}
+{{- define "walnut.apiAccess" -}}
+projected:
+  sources:
+    - serviceAccountToken: {path: token, expirationSeconds: 600}
+    - configMap: {name: kube-root-ca.crt}
+{{- end }}
+
+{{/* The init container for persistence.takeOwnership. Takes (list $ VOLUME). */}}
+{{- define "walnut.takeOwnership" -}}
+{{- $root := first . }}
+{{- $ids := include "walnut.podSecurityContext" $root | fromYaml }}
+{{- if not $ids.runAsUser }}
+{{- fail "persistence.takeOwnership needs to know the node's user. Set podSecurityContext.runAsUser, or turn takeOwnership off" }}
+{{- end -}}
+- name: take-ownership
+  image: {{ include "walnut.image" $root | quote }}
+  imagePullPolicy: {{ $root.Values.image.pullPolicy }}
+  command: [chown, "{{ int64 $ids.runAsUser }}{{ with $ids.runAsGroup }}:{{ int64 . }}{{ end }}", /var/lib/walnut]
+  securityContext:
+    runAsNonRoot: false
+    runAsUser: 0
+    allowPrivilegeEscalation: false
+    readOnlyRootFilesystem: true
+    capabilities: {drop: [ALL], add: [CHOWN]}
+  volumeMounts:
+    - {name: {{ last . }}, mountPath: /var/lib/walnut}
+{{- end }}
+
+{{- define "walnut.claimSpec" -}}
+accessModes: [ReadWriteOnce]
+volumeMode: Filesystem
+{{- with .Values.persistence.storageClassName }}
+storageClassName: {{ . }}
+{{- end }}
+resources:
+  requests:
+    storage: {{ .Values.persistence.size }}
 {{- end }}

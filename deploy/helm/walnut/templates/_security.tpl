@@ -65,6 +65,28 @@ The defaults of values.yaml are repeated here, because `helm upgrade --reuse-val
     "access" $access | toYaml }}
 {{- end }}
 
+{{/* What issues the certificates of the chart's own CA: "helm", "job", or nothing if the release has no such CA. */}}
+{{- define "walnut.issuer" -}}
+{{- $security := include "walnut.security" . | fromYaml }}
+{{- if and $security.secure (not $security.tls.existingSecret) (not $security.tls.issuerRef) }}
+{{- $security.tls.issuedBy | default (ternary "job" "helm" (empty (include "walnut.seesCluster" .))) }}
+{{- end }}
+{{- end }}
+
+{{/* The data of a secret with access.rules and their files. */}}
+{{- define "walnut.accessFiles" -}}
+{{- $access := (include "walnut.security" . | fromYaml).access }}
+{{- with $access.rules }}
+access.yaml: {{ toYaml . | b64enc }}
+{{- end }}
+{{- with (.Values.access).jwks }}
+jwks.json: {{ b64enc . }}
+{{- end }}
+{{- with (.Values.access).jwksCa }}
+jwks-ca.crt: {{ b64enc . }}
+{{- end }}
+{{- end }}
+
 {{/*
 The certificates to issue, as YAML: who, hosts and ips by the suffix of the secret's name. That of the nodes is valid for the
 largest replicaCount, so scaling does not change it.
@@ -77,6 +99,7 @@ largest replicaCount, so scaling does not change it.
 {{- $services := list $name (print $name "-headless") }}
 {{- range until 7 }}
 {{- $services = append $services (printf "%s-%d.%s-headless" $name . $name) }}
+{{- $hosts = append $hosts (printf "%s-%d.%s" $name . (include "walnut.domain" $)) }}
 {{- end }}
 {{- range $services }}
 {{- $hosts = concat $hosts (list . (print . "." $namespace) (print . "." $namespace ".svc") (print . "." (include "walnut.domain" $))) }}

@@ -2,20 +2,19 @@
 Empty volumes cannot tell whether their cluster exists, so the ConfigMap NAME-founded does. Helm creates it when the cluster has its
 first leader. As a hook it outlives the release, like the volumes, and an installation that finds no volume clears it.
 
-All this needs Helm to look at the cluster and to run hooks in order, so `helm template` renders none of it. Only a real cluster
-lists kinds among its API versions; that check comes first because helm-java would connect for the lookup.
+All this needs Helm to look at the cluster and to run hooks in order, so `helm template` renders none of it.
 */}}
 {{- $name := include "walnut.name" . }}
-{{- $claims := dict }}
-{{- if .Capabilities.APIVersions.Has "v1/PersistentVolumeClaim" }}
-{{- $claims = lookup "v1" "PersistentVolumeClaim" .Release.Namespace "" }}
-{{- end }}
-{{- if $claims }}
+{{- if include "walnut.seesCluster" . }}
 {{- $founded := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-founded") | dig "data" "founded" "" }}
 {{- $kept := false }}
-{{- range $claims.items }}
+{{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items }}
 {{- if and (regexMatch (printf "^data-%s-[0-9]+$" (regexQuoteMeta $name)) .metadata.name) (not .metadata.deletionTimestamp) }}
 {{- $kept = true }}
+{{- /* Without that id, the empty pods would found an empty cluster. */}}
+{{- if and (dig "metadata" "annotations" "restored-from" "" .) (not (hasPrefix "77616c6e-7574-8000-" $.Values.clusterId)) }}
+{{- fail (printf "%s is for a restored cluster. Set clusterId to the last line of 'kubectl logs job/%s-restore', once that job is complete" .metadata.name $name) }}
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -36,7 +35,7 @@ metadata:
 {{- if or .Release.IsInstall (not $founded) }}
 ---
 # Kept volumes may know other members than this release has, so the job also resizes.
-{{ include "walnut.hook" (dict "root" . "name" "await" "hooks" "post-install,post-upgrade" "seconds" (.Values.startupTimeoutSeconds | default 3600 | int) "scripts" (list "await.sh" "resize.sh")) }}
+{{ include "walnut.hook" (dict "root" . "admin" "required" "name" "await" "hooks" "post-install,post-upgrade" "seconds" (.Values.startupTimeoutSeconds | default 3600 | int) "scripts" (list "await.sh" "resize.sh")) }}
 {{- end }}
 
 {{- if not $founded }}

@@ -12,6 +12,13 @@
 {{- end }}
 {{- end }}
 {{- end }}
+{{- with include "walnut.installed" (list . "ConfigMap" $name) | fromJson | dig "data" "walnut.yaml" "" }}
+{{- $installed := fromYaml . | include "walnut.identity" }}
+{{- $wanted := include "walnut.config" $ | fromYaml | include "walnut.identity" }}
+{{- if ne $installed $wanted }}
+{{- fail (printf "found %s, but the members have stored %s. Keep these values" $wanted $installed) }}
+{{- end }}
+{{- end }}
 # Apart from the configuration, so that scaling restarts no pod. A node needs the list only to find its cluster when it starts.
 apiVersion: v1
 kind: ConfigMap
@@ -19,10 +26,4 @@ metadata:
   name: {{ $name }}-members
   labels:
     {{- include "walnut.labels" . | nindent 4 }}
-data:
-  peers: {{ include "walnut.peers" . | quote }}
-  template: {{ include "walnut.templateChecksum" . | quote }}
----
-# Before the pods change, checks that restarting them is safe, and changes the members. It ends before Helm's default timeout.
-# Every revision has this job, because a rollback runs the hooks of the revision that it returns to.
-{{ include "walnut.hook" (dict "root" . "name" "resize" "hooks" "pre-upgrade,pre-rollback" "seconds" 280 "scripts" (list "rollout.sh" "resize.sh") "early" true) }}
+data: {{- include "walnut.members" . | nindent 2 }}

@@ -1,7 +1,7 @@
 {{- $name := include "walnut.name" . }}
 {{- $security := include "walnut.security" . | fromYaml }}
 {{- $tls := $security.tls }}
-{{- if and $security.secure (not $tls.existingSecret) (not $tls.issuerRef) }}
+{{- if eq (include "walnut.issuer" .) "helm" }}
 {{- $ca := (include "walnut.installed" (list $ "Secret" (print $name "-ca")) | fromJson).data }}
 {{- if not $ca }}
 {{- $new := genCA (print "Walnut CA " (randAlphaNum 8)) 3650 }}
@@ -48,12 +48,5 @@ metadata:
   name: {{ $security.accessSecret }}
   labels:
     {{- include "walnut.labels" . | nindent 4 }}
-data:
-  access.yaml: {{ toYaml $security.access.rules | b64enc }}
-  {{- with .Values.access.jwks }}
-  jwks.json: {{ b64enc . }}
-  {{- end }}
-  {{- with .Values.access.jwksCa }}
-  jwks-ca.crt: {{ b64enc . }}
-  {{- end }}
+data: {{- include "walnut.accessFiles" . | nindent 2 }}
 {{- end }}

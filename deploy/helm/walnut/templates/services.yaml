@@ -39,6 +39,26 @@ spec:
     {{- with include "walnut.restPort" . }}
     - {name: rest, port: {{ . }}, targetPort: rest}
     {{- end }}
+{{- if $kafka.podServices }}
+{{- range $i := until (include "walnut.replicas" $ | int) }}
+---
+# An address that outlives the pod. Kafka's clients cache addresses, and wait for ten seconds or more on one that no longer exists.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "walnut.name" $ }}-{{ $i }}
+  labels:
+    {{- include "walnut.labels" $ | nindent 4 }}
+    app.kubernetes.io/component: broker
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "walnut.selector" $ | nindent 4 }}
+    statefulset.kubernetes.io/pod-name: {{ include "walnut.name" $ }}-{{ $i }}
+  ports:
+    - {name: kafka, port: {{ $kafka.port }}, targetPort: kafka}
+{{- end }}
+{{- end }}
 {{- with .Values.external }}
 {{- if .enabled }}
 {{- $external := . }}

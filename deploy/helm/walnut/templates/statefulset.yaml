@@ -21,6 +21,11 @@ spec:
   replicas: {{ include "walnut.replicas" . }}
   # All at once: a majority must be up before any is ready.
   podManagementPolicy: Parallel
+  {{- if semverCompare ">=1.23.0-0" .Capabilities.KubeVersion.Version }}
+  {{- with ternary .Values.minReadySeconds 30 (hasKey .Values "minReadySeconds") }}
+  minReadySeconds: {{ . }}
+  {{- end }}
+  {{- end }}
   selector:
     matchLabels:
       {{- include "walnut.selector" . | nindent 6 }}
@@ -36,6 +41,9 @@ spec:
     spec:
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       {{- include "walnut.pod" . | nindent 6 }}
+      {{- if or .Values.serviceAccountName .Values.lookUpZone }}
+      serviceAccountName: {{ .Values.serviceAccountName | default (include "walnut.name" .) | quote }}
+      {{- end }}
       affinity:
         {{- if .Values.affinity }}
         {{- toYaml .Values.affinity | nindent 8 }}
@@ -60,24 +68,25 @@ spec:
         - {{ toJson $constraint }}
         {{- end }}
       {{- end }}
-      {{- if .Values.persistence.takeOwnership }}
-      {{- $ids := include "walnut.podSecurityContext" . | fromYaml }}
-      {{- if not $ids.runAsUser }}
-      {{- fail "persistence.takeOwnership needs to know the node's user. Set podSecurityContext.runAsUser, or turn takeOwnership off" }}
-      {{- end }}
+      {{- if or .Values.persistence.takeOwnership .Values.lookUpZone }}
       initContainers:
-        - name: take-ownership
+        {{- if .Values.persistence.takeOwnership }}
+        {{- include "walnut.takeOwnership" (list . "data") | nindent 8 }}
+        {{- end }}
+        {{- if .Values.lookUpZone }}
+        - name: look-up-zone
           image: {{ include "walnut.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          command: [chown, "{{ int64 $ids.runAsUser }}{{ with $ids.runAsGroup }}:{{ int64 . }}{{ end }}", /var/lib/walnut]
-          securityContext:
-            runAsNonRoot: false
-            runAsUser: 0
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL], add: [CHOWN]}
+          command: {{- include "walnut.command" (list . "api.sh" "zone.sh") | nindent 12 }}
+          env:
+            - name: MACHINE
+              valueFrom: {fieldRef: {apiVersion: v1, fieldPath: spec.nodeName}}
+          securityContext: {{ include "walnut.containerSecurity" . }}
+          resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
-            - {name: data, mountPath: /var/lib/walnut}
+            - {name: tmp, mountPath: /tmp}
+            - {name: api, mountPath: /var/run/api}
+        {{- end }}
       {{- end }}
       containers:
         - name: walnut
@@ -87,13 +96,28 @@ spec:
           {{- if $kafka.externalPort }}
           {{- $command = concat (list "bash" "-c" (.Files.Get "scripts/kafka-address.sh") "kafka-address") ($command | default (list "walnut")) }}
           {{- end }}
+          {{- if .Values.lookUpZone }}
+          {{- $command = concat (list "bash" "-c" `WALNUT_NODE_ZONE=${WALNUT_NODE_ZONE:-$(cat /tmp/zone)} exec "$@"` "zone") ($command | default (list "walnut")) }}
+          {{- end }}
           {{- with $command }}
           command: {{- toYaml . | nindent 12 }}
           {{- end }}
           args: [server, --config, /etc/walnut/walnut.yaml]
           env:
             - name: WALNUT_NODE_ID
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+              valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.name}}
+            {{- /* Variables, and not keys of the file, because an older image ignores only those. */}}
+            - name: WALNUT_NODE_MACHINE
+              valueFrom: {fieldRef: {apiVersion: v1, fieldPath: spec.nodeName}}
+            - name: WALNUT_NODE_ZONE
+              valueFrom: {fieldRef: {apiVersion: v1, fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            {{- $settings := include "walnut.settings" (list "" .Values.config) }}
+            {{- if not (contains "\nnode.stop-delay=" $settings) }}
+            - {name: WALNUT_NODE_STOP_DELAY, value: 5s}
+            {{- end }}
+            {{- if and $kafka.podServices (not (contains "\nkafka.address=" $settings)) }}
+            - {name: WALNUT_KAFKA_ADDRESS, value: "$(WALNUT_NODE_ID).{{ include "walnut.domain" . }}"}
+            {{- end }}
             - name: WALNUT_PEERS
               valueFrom: {configMapKeyRef: {name: {{ include "walnut.name" . }}-members, key: peers}}
             - name: FOUNDED
@@ -112,7 +136,7 @@ spec:
               {{- with $kafka.host }}
               value: {{ quote . }}
               {{- else }}
-              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+              valueFrom: {fieldRef: {apiVersion: v1, fieldPath: status.hostIP}}
               {{- end }}
             - {name: EXTERNAL_PORT, value: {{ quote $kafka.externalPort }}}
             {{- with $kafka.firstNodePort }}
@@ -164,10 +188,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+          securityContext: {{ include "walnut.containerSecurity" . }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/walnut}
@@ -190,17 +211,18 @@ spec:
           configMap: {name: {{ include "walnut.name" . }}}
         - name: tmp
           emptyDir: {}
+        {{- if .Values.lookUpZone }}
+        - name: api
+          {{- include "walnut.apiAccess" . | nindent 10 }}
+        {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+  # With the fields that the server would add, because server-side apply compares the list as a whole.
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.persistence.storageClassName }}
-        storageClassName: {{ . }}
-        {{- end }}
-        resources:
-          requests:
-            storage: {{ .Values.persistence.size }}
+      spec: {{- include "walnut.claimSpec" . | nindent 8 }}
+      status: {phase: Pending}

@@ -36,12 +36,14 @@ class ChartKafkaTest {
     }
 
     @Test
-    void oneValueAdvertisesTheNamesOfThePods() throws Exception {
+    void oneValueAdvertisesAServiceForEachPod() throws Exception {
         List<JsonNode> resources = render("kafka: {enabled: true}, config: {kafka: {partitions: 6}}");
         NodeConfig config = config(resources, variablesOfPod2(resources));
         HostPort advertised = config.kafka().advertised(config.self().client());
 
-        assertThat(advertised).hasToString("walnut-2.walnut-headless.logs.svc.cluster.local:7423");
+        assertThat(advertised).hasToString("walnut-2.logs.svc.cluster.local:7423");
+        assertThat(named(resources, "Service", "walnut-2").findValuesAsText("port"))
+                .containsExactly("7423");
         assertThat(config.kafka().partitions()).isEqualTo(6);
         assertThat(certified(resources, "dnsNames")).contains(advertised.host());
         assertThat(named(resources, "Service", "walnut").findValuesAsText("port"))
@@ -135,7 +137,8 @@ class ChartKafkaTest {
             String field = variable.at("/valueFrom/fieldRef/fieldPath").asText();
             variables.put(
                     variable.path("name").asText(),
-                    fields.getOrDefault(field, variable.path("value").asText()));
+                    fields.getOrDefault(
+                            field, variable.path("value").asText().replace("$(WALNUT_NODE_ID)", "walnut-2")));
         }
         variables.put(
                 "WALNUT_PEERS",

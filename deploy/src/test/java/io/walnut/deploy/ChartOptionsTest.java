@@ -79,13 +79,21 @@ class ChartOptionsTest {
             Shell.Ended ended = runHook(chart, values, installed);
             assertThat(ended.exitCode()).as(values).isOne();
             assertThat(ended.err()).contains("Not ready: walnut-0. This change would restart walnut-2 first");
+            String accepted = "\nacceptRisk: " + ended.err().strip().replaceAll("(?s).*acceptRisk=", "");
+            assertThat(runHook(chart, values + accepted, installed).exitCode()).isZero();
+            assertThat(runHook(chart, "heap: 2g" + accepted, installed).exitCode())
+                    .isOne();
         }
+        assertThat(runHook(chart, "tls: {issuerRef: {name: other}}", installed).err())
+                .contains("source of the certificates");
+        assertThat(runHook(chart, "clusterId: other", installed).err()).contains("the members have stored");
+        assertThat(runHook(chart, "clusterDomain: other", installed).err()).contains("the members have stored");
     }
 
     /** Runs the command of the job with the variables that Kubernetes would give it. */
     private Shell.Ended runHook(Path chart, String values, JsonNode installed) throws Exception {
         JsonNode job = only(render(chart, ISSUER + values), "Job");
-        assertThat(job.at("/metadata/annotations/hook").asText()).isEqualTo("pre-upgrade,pre-rollback");
+        assertThat(job.at("/metadata/annotations/hook").asText()).isEqualTo("pre-upgrade");
         JsonNode container = job.at("/spec/template/spec/containers/0");
         Map<String, String> environment = new HashMap<>();
         for (JsonNode variable : container.at("/env")) {
@@ -293,6 +301,34 @@ class ChartOptionsTest {
     }
 
     @Test
+    void renderingWithTlsIsRepeatable() throws IOException {
+        assertThat(render("tls: {clients: [orders]}")).isEqualTo(render("tls: {clients: [orders]}"));
+    }
+
+    @Test
+    void backupsNeedOneValueAndReachTheStoreLikeTheArchive() throws IOException {
+        JsonNode job =
+                only(render(ISSUER + """
+                tier: {location: "s3://archive/a", region: eu-west-1, credentialsSecret: aws, encryptionSecret: keys}
+                backup: {location: "s3://backups/b/"}
+                """), "CronJob").findValue("containers").get(0);
+
+        assertThat(job.at("/args"))
+                .extracting(JsonNode::asText)
+                .containsExactly(
+                        "s3://backups/b/logs-walnut",
+                        "--s3-credentials=static",
+                        "--key-file=/etc/walnut-backup-keys/keys.json");
+        assertThat(job.findValuesAsText("mountPath")).contains("/etc/walnut-backup-keys");
+        assertThat(Manifests.environment(job, "AWS_REGION").at("/value").asText())
+                .isEqualTo("eu-west-1");
+        assertThat(Manifests.environment(job, "AWS_ACCESS_KEY_ID")
+                        .at("/valueFrom/secretKeyRef/name")
+                        .asText())
+                .isEqualTo("aws");
+    }
+
+    @Test
     void aRecoveryMayTakeAnHour() throws IOException {
         JsonNode probe = only(render(ISSUER), "StatefulSet").at("/spec/template/spec/containers/0/startupProbe");
 
@@ -328,7 +364,7 @@ class ChartOptionsTest {
     /** Returns a copy of the chart in which the jobs are ordinary objects, so that they are rendered. */
     private Path chartWithoutHookAnnotations() throws IOException {
         Path chart = copyChart();
-        Path pods = chart.resolve("templates/_pods.tpl");
+        Path pods = chart.resolve("templates/_jobs.tpl");
         Files.writeString(pods, Files.readString(pods).replace("helm.sh/hook", "hook"));
         return chart;
     }

@@ -1,378 +1,366 @@
 package io.walnut.deploy;
 
-import static io.walnut.deploy.Release.CHART;
 import static io.walnut.deploy.Release.NAME;
+import static io.walnut.deploy.Release.NAMESPACE;
 import static io.walnut.deploy.Release.NODES;
 import static io.walnut.deploy.Release.await;
 import static io.walnut.deploy.Release.pod;
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.client.Tls;
-import io.walnut.client.Walnut;
+import io.walnut.deploy.ServiceLoad.Clients;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.util.ArrayList;
-import java.util.Base64;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The chart in a real Kubernetes. {@code deploy/helm/try-on-cluster.sh} says what it needs, and runs it. */
+/** The commands of the guide, under load, on the three machines that {@code deploy/kubernetes/run-tests} starts. */
 @Tag("kubernetes")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 class KubernetesTest {
-    private static final String LOG = "orders";
-    private static final String FIRST_RELEASE = "cd3651e";
+    private static final Path CHECKOUT = Path.of("..");
+    private static final Path PREVIOUS_RELEASE = Path.of("../target/kubernetes/previous-release");
 
-    /** Lets five pods fit on two cores. */
-    private static final String SMALL = "resources.requests.cpu=100m,resources.requests.memory=384Mi,"
-            + "extraEnv[0].name=WALNUT_JAVA_OPTS,extraEnv[0].value=-XX:TieredStopAtLevel=1,"
-            + "extraEnv[1].name=WALNUT_CLIENT_JAVA_OPTS,extraEnv[1].value=-XX:TieredStopAtLevel=1";
+    /** Lets six pods fit on two cores. */
+    private static final String SMALL = """
+            kafka: {enabled: true}
+            rest: {enabled: true}
+            resources: {requests: {cpu: 200m, memory: 384Mi}}
+            extraEnv:
+              - {name: WALNUT_JAVA_OPTS, value: "-XX:TieredStopAtLevel=1"}
+              - {name: WALNUT_CLIENT_JAVA_OPTS, value: "-XX:TieredStopAtLevel=1"}
+            """;
 
     private final Release release = new Release();
+    private final Guide guide;
 
-    @TempDir
-    Path directory;
+    KubernetesTest(@TempDir Path directory) {
+        guide = new Guide(directory);
+    }
 
     @BeforeEach
-    @AfterEach
-    void removeNamespace() throws Exception {
+    void createNamespace() throws Exception {
+        assertThat(System.getenv("KUBECONFIG"))
+                .as("the cluster of 'deploy/kubernetes/cluster run'")
+                .isEqualTo(System.getenv("STATE") + "/kubeconfig");
         release.remove();
+        release.kubectl("create", "namespace", NAMESPACE);
+        release.kubectl("label", "namespace", NAMESPACE, "pod-security.kubernetes.io/enforce=restricted");
+        release.kubectl("config", "set-context", "--current");
+        guide.useChartOf(CHECKOUT);
+        guide.set(SMALL);
     }
 
     @Test
-    void defaultsServeClientsInsideAndOutside() throws Exception {
-        release.install(CHART);
-        release.awaitVoters(3);
-        assertThat(release.helm("test", NAME, "--logs")).contains("Appended 100 records and read them back");
-        assertConfined(pod(0));
-
-        release.walnut(pod(0), "one\n", "append", "--create", LOG);
-        Path tailed = directory.resolve("tailed");
-        Process tail = new ProcessBuilder(release.command("kubectl", "exec", pod(1), "--", "walnut", "tail", "-f", LOG))
-                .redirectOutput(tailed.toFile())
-                .start();
-        try {
-            await("the tail has begun", () -> Files.readString(tailed).equals("one\n"));
-            release.walnut(pod(2), "two\n", "append", LOG);
-            await("the tail follows", () -> Files.readString(tailed).equals("one\ntwo\n"));
-        } finally {
-            tail.destroy();
+    void tenRollingChangesFailNoCall() throws Exception {
+        install();
+        try (ServiceLoad load = load(Clients.DEFAULT)) {
+            for (int change = 1; change <= Integer.getInteger("walnut.changes", 10); change++) {
+                List<String> before = pods();
+                upgrade("config: {snapshot: {every: " + change + "h}}");
+                assertThat(pods()).hasSize(3).doesNotContainAnyElementsOf(before);
+                load.awaitProgress("change " + change);
+            }
+            assertStoredOnce(load);
         }
-
-        release.upgrade("external.enabled=true");
-        try (OutsideLoad load = load(3)) {
-            load.awaitProgress("defaults");
-            release.awaitCopies(3, OutsideLoad.LOG, load.finish());
-        }
-        renewCertificates();
     }
 
     @Test
-    void kafkaClientsWorkInsideAndOutside() throws Exception {
-        byte[] hash = MessageDigest.getInstance("SHA-256").digest(KafkaRoundTrip.TOKEN.getBytes(UTF_8));
-        release.install(
-                CHART,
-                SMALL,
-                "kafka.enabled=true,external.enabled=true,kafka.externalHost=127.0.0.1",
-                "access.rules.tokens[0].who=client:shop,access.rules.tokens[0].sha256="
-                        + HexFormat.of().formatHex(hash),
-                "access.rules.rights[0].who=client:shop,access.rules.rights[0].logs=orders/*",
-                "access.rules.rights[0].verbs={create,append,read}");
+    void previousReleaseIsUpgraded() throws Exception {
+        guide.useChartOf(PREVIOUS_RELEASE);
+        guide.set("image: {tag: previous}");
+        guide.run("install");
         release.awaitReady(3);
-        String outside = "127.0.0.1:30023,127.0.0.1:30024,127.0.0.1:30025";
-        assertThat(release.helm("get", "notes", NAME)).contains("outside: " + outside);
-        String ca = release.unpack(NAME + "-tls", directory).resolve("ca.crt").toString();
-
-        assertThat(KafkaRoundTrip.run(outside, ca, "one")).startsWith("[one] from 127.0.0.1:3002");
-        assertThat(kafkaRoundTripInPod("two"))
-                .startsWith("[one, two] from walnut-")
-                .endsWith(".svc.cluster.local:7423");
-        release.kubectl("delete", "pod", release.leader());
-        assertThat(KafkaRoundTrip.run(outside, ca, "three")).startsWith("[one, two, three]");
-
-        release.awaitReady(3);
-        release.awaitCopies(3, "orders/0", "one\ntwo\nthree\n");
-    }
-
-    @Test
-    void noAppendFailsWhilePodsAreDeletedUpgradedAndDrained() throws Exception {
-        release.install(CHART, SMALL, "external.enabled=true");
-        release.awaitReady(3);
-        try (OutsideLoad load = load(3)) {
-            load.awaitProgress("installed");
-            release.kubectl("delete", "pod", release.leader());
-            release.awaitReady(3);
-            load.awaitProgress("deleted the leader");
-
-            List<String> before = uids(3);
-            release.upgrade("image.tag=local", "config.snapshot.every=5m");
-            release.awaitReady(3);
-            assertThat(uids(3)).doesNotContainAnyElementsOf(before);
+        assertThat(status()).contains("0.1.0-SNAPSHOT");
+        try (ServiceLoad load = load(Clients.WITH_TIMEOUTS)) {
+            guide.useChartOf(CHECKOUT);
+            upgrade("image: {tag: local}");
+            System.out.println(release.kubectl("get", "pods"));
             load.awaitProgress("upgraded");
-
-            drain(load);
-            release.awaitCopies(3, OutsideLoad.LOG, load.finish());
+            assertThat(status()).doesNotContain("0.1.0-SNAPSHOT").contains("machines: node");
+            assertStoredOnce(load);
         }
     }
 
     @Test
-    void anUpgradeRestartsNoPodWhileALowerOneIsUnready() throws Exception {
-        release.install(CHART, SMALL);
-        release.awaitReady(3);
-        // Pod 0 stays pending on the cordoned machine, while the toleration lets the job of the hook run there.
-        String machine = release.field("pod/" + pod(0), ".spec.nodeName");
-        String[] change = {"tolerations[0].operator=Exists", "config.snapshot.every=5m"};
-        List<String> before;
-        release.kubectl("cordon", machine);
-        try {
-            release.kubectl("delete", "pod", pod(0));
-            before = List.of(release.uid(pod(1)), release.uid(pod(2)));
-
-            assertThatThrownBy(() -> release.upgrade(change)).hasMessageContaining("pre-upgrade");
-            assertThat(release.kubectl("logs", "job/" + NAME + "-resize")).contains("Not ready: " + pod(0));
-            assertThat(List.of(release.uid(pod(1)), release.uid(pod(2)))).isEqualTo(before);
-        } finally {
-            release.kubectl("uncordon", machine);
+    void badChangesAreRefusedAndARollbackRepairsAForcedOne() throws Exception {
+        install();
+        Map<String, String> records;
+        try (ServiceLoad load = load(Clients.DEFAULT)) {
+            assertRefused("config: {wal: {segment-sise: 64MiB}}", "wal.segment-size");
+            assertRefused("access: {rules: {rights: [{who: anyone, verbs: [raed]}]}}", "raed");
+            assertRefused("ports: {peer: 7431}", "the members have stored");
+            assertRefused("ports: {client: 7430}", "the members have stored");
+            assertRefused("tls: {adminSecret: stranger}", "The secret stranger is missing");
+            guide.shell("""
+                    openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=admin:stranger -keyout tls.key -out tls.crt
+                    kubectl create secret generic stranger --from-file=tls.key,tls.crt,ca.crt=tls.crt
+                    """).orThrow();
+            assertRefused("tls: {adminSecret: stranger}", "Cannot reach the cluster");
+            load.awaitProgress("refused");
+            records = load.finish();
         }
-        release.awaitReady(3);
-        release.upgrade(change);
-        release.awaitReady(3);
-        assertThat(uids(3)).doesNotContainAnyElementsOf(before);
+
+        release.helm(
+                "upgrade", "logs", Release.CHART, "--reuse-values", "--no-hooks", "--set=config.wal.segment-sise=1");
+        release.kubectl("delete", "pod", pod(0));
+        await(
+                "no pod is ready",
+                () -> release.field("statefulset/" + NAME, ".status.readyReplicas")
+                        .isEmpty());
+        assertThat(guide.attempt("rollback", "REVISION=2").err())
+                .as("a return to the refused revision")
+                .contains("wal.segment-size");
+        long begin = System.nanoTime();
+        guide.run("rollback", "REVISION=1");
+        System.out.println(
+                "load: the rollback took " + TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - begin) + " s");
+        assertStored(records);
     }
 
     @Test
-    void scalesOutAndInUnderLoadWithoutARestart() throws Exception {
-        release.install(CHART, SMALL, "external.enabled=true");
-        release.awaitReady(3);
-        List<String> first = uids(3);
-        try (OutsideLoad load = load(3)) {
-            release.upgrade("replicaCount=5");
+    void scalingAndDrainingFailNoCall() throws Exception {
+        install();
+        List<String> first = pods();
+        try (ServiceLoad load = load(Clients.DEFAULT)) {
+            upgrade("replicaCount: 5");
             release.awaitVoters(5);
+            release.walnut(pod(0), "", "cluster", "transfer-leader", pod(4));
             load.awaitProgress("3 to 5");
-
-            release.upgrade("replicaCount=3");
+            upgrade("replicaCount: 3");
             release.awaitVoters(3);
             load.awaitProgress("5 to 3");
-
-            release.helm("rollback", NAME, "--wait");
+            guide.run("rollback", "REVISION=2");
             release.awaitVoters(5);
-            load.awaitProgress("rolled back to 5, on the kept volumes");
-            release.awaitCopies(5, OutsideLoad.LOG, load.finish());
-        }
-        release.walnut(pod(0), "", "cluster", "transfer-leader", pod(4));
-        release.upgrade("replicaCount=3");
-        release.awaitVoters(3);
-        assertThat(uids(3)).isEqualTo(first);
+            guide.run("upgrade");
+            release.awaitVoters(3);
+            load.awaitProgress("to 5 on the kept volumes, and back");
+            assertThat(pods()).isEqualTo(first);
 
-        release.stop();
-        assertThatThrownBy(() -> release.upgrade("replicaCount=1")).hasMessageContaining("pre-upgrade");
-        assertThat(release.kubectl("logs", "job/" + NAME + "-resize")).contains("The 3 pods stay as they are");
-    }
-
-    @Test
-    void aSingleNodeGrowsAndShrinks() throws Exception {
-        release.install(CHART, SMALL, "replicaCount=1");
-        release.walnut(pod(0), "one\n", "append", "--create", LOG);
-
-        release.upgrade("replicaCount=3");
-        release.awaitVoters(3);
-        release.awaitCopies(3, LOG, "one\n");
-
-        release.upgrade("replicaCount=1");
-        release.awaitVoters(1);
-        release.kubectl("delete", "pod", pod(0));
-        release.awaitReady(1);
-        release.walnut(pod(0), "two\n", "append", LOG);
-        release.awaitCopies(1, LOG, "one\ntwo\n");
-    }
-
-    @Test
-    void volumesAreKeptAndRefilledButEmptyOnesFoundNoSecondCluster() throws Exception {
-        release.install(CHART, SMALL);
-        release.awaitReady(3);
-        release.walnut(pod(0), "one\n", "append", "--create", LOG);
-
-        loseVolume(release.leader());
-        release.awaitVoters(3);
-        release.awaitCopies(3, LOG, "one\n");
-
-        uninstall();
-        release.install(CHART, SMALL);
-        release.awaitReady(3);
-        release.walnut(pod(0), "two\n", "append", LOG);
-        release.awaitCopies(3, LOG, "one\ntwo\n");
-
-        // The only node with data stays away, so nobody can tell the empty majority that the cluster exists.
-        release.stop();
-        release.kubectl("delete", "pvc", "data-" + pod(0), "data-" + pod(1));
-        release.kubectl("scale", "statefulset/" + NAME, "--replicas=2");
-        for (String pod : List.of(pod(0), pod(1))) {
-            await(
-                    pod + " has started",
-                    () -> release.field("pod/" + pod, ".status.containerStatuses[0].started")
-                            .equals("true"));
-        }
-        assertThatThrownBy(() -> release.walnut(pod(0), "", "log", "create", "second", "--deadline=20s"))
-                .hasMessageContaining("exit code 4");
-
-        uninstall();
-        release.kubectl("delete", "pvc", "--all");
-        release.install(CHART, SMALL);
-        assertThat(release.walnut(pod(0), "", "log", "ls", "--output=jsonl")).isEmpty();
-    }
-
-    @Test
-    void theFirstChartUpgradesWithItsValuesAndSwitchesToTlsWhileStopped() throws Exception {
-        String export = "git -C .. archive " + FIRST_RELEASE + ":deploy/helm/walnut | tar -x -C \"$0\"";
-        var _ = Shell.run(Map.of(), "", List.of("bash", "-o", "pipefail", "-c", export, directory.toString()))
-                .orThrow();
-        release.install(
-                directory.toString(), "image.tag=local", "replicas=3", "heap=256m", "resources.requests.cpu=100m");
-        release.awaitReady(3);
-        release.walnut(pod(0), "before\n", "append", "--create", LOG);
-
-        assertThatThrownBy(() -> release.upgrade("replicaCount=5")).hasMessageContaining("replicaCount=3 first");
-        release.upgrade(SMALL);
-        release.awaitReady(3);
-        assertThat(release.field("configmap/" + NAME + "-founded", ".data.founded"))
-                .isEqualTo("true");
-        assertThat(release.field("configmap/" + NAME, ".data")).doesNotContain("dir: /etc/walnut-tls");
-        assertThatThrownBy(() -> release.upgrade("tls.enabled=true")).hasMessageContaining("--replicas=0");
-
-        release.stop();
-        release.upgrade("tls.enabled=true");
-        release.awaitReady(3);
-        assertThat(servedCertificate(pod(1))).isEqualTo(secret("tls.crt"));
-        assertThat(release.walnut(pod(1), "", "read", LOG)).isEqualTo("before\n");
-    }
-
-    /** The server only checks the objects. Whoever applied a rendered mark would have it before the cluster is founded. */
-    @Test
-    void renderedObjectsAreValidAndDoNotSayThatTheClusterIsFounded() throws Exception {
-        String rendered = release.helm(
-                "template", NAME, CHART, "--set=networkPolicy.enabled=true,metrics.dashboard.enabled=true");
-        Path file = Files.writeString(directory.resolve("rendered.yaml"), rendered);
-        release.kubectl("create", "namespace", Release.NAMESPACE);
-
-        assertThat(release.kubectl("apply", "--dry-run=server", "--output=name", "--filename=" + file))
-                .contains("job.batch/walnut-resize", "networkpolicy", "walnut-dashboard")
-                .doesNotContain("walnut-founded");
-    }
-
-    private String kafkaRoundTripInPod(String value) throws Exception {
-        String name = KafkaRoundTrip.class.getName();
-        String file = name.replace('.', '/') + ".class";
-        String script = "base64 -d | install -D /dev/stdin /tmp/" + file
-                + " && java -Xmx128m -cp '/tmp:/opt/walnut/lib/*' \"$@\"";
-        List<String> command = release.command("kubectl", "exec", "-i", pod(0), "--", "sh", "-c", script, "sh");
-        command.addAll(List.of(name, NAME + "." + Release.NAMESPACE + ".svc:7423", "/etc/walnut-tls/ca.crt", value));
-        byte[] bytes = Files.readAllBytes(Path.of("target/test-classes", file));
-        return Shell.run(Map.of(), Base64.getEncoder().encodeToString(bytes), command)
-                .orThrow();
-    }
-
-    private void assertConfined(String pod) throws Exception {
-        assertThat(release.kubectl("exec", pod, "--", "cat", "/proc/1/status"))
-                .contains(
-                        "Uid:\t7420\t7420", "CapEff:\t0000000000000000", "CapBnd:\t0000000000000000", "NoNewPrivs:\t1");
-        assertThat(release.kubectl("exec", pod, "--", "cat", "/proc/1/cmdline")).contains("-Xmx768m");
-        for (String place : List.of("/x", "/opt/walnut/lib/x", "/etc/walnut/x", "/var/tmp/x")) {
-            assertThat(release.tryKubectl("exec", pod, "--", "touch", place).err())
-                    .contains("Read-only file system");
-        }
-    }
-
-    /** With one machine, the evicted pod has nowhere to go, so the disruption budget must stop the drain. */
-    private void drain(OutsideLoad load) throws Exception {
-        String machine = release.field("pod/" + release.leader(), ".spec.nodeName");
-        List<String> before = uids(3);
-        try {
-            Shell.Ended drain = release.tryKubectl(
-                    "drain", machine, NODES.replace("--", "--pod-"), "--delete-emptydir-data", "--timeout=25s");
-            assertThat(drain.exitCode() == 0 || drain.err().contains("disruption budget"))
-                    .as("%s", drain)
-                    .isTrue();
-            assertThat(uids(3)).filteredOn(before::contains).hasSize(2);
+            release.walnut(pod(0), "", "cluster", "transfer-leader", pod(0));
+            String machine = machineOf(pod(0));
+            try {
+                guide.run("drain", "MACHINE=" + machine);
+                assertThat(release.tryKubectl("drain", machineOf(pod(1)), "--delete-emptydir-data", "--timeout=3s")
+                                .err())
+                        .contains("disruption budget");
+                assertRefused("heap: 400m", "Not ready: " + pod(0));
+            } finally {
+                release.kubectl("uncordon", machine, machineOf(pod(1)));
+            }
+            release.awaitReady(3);
             load.awaitProgress("drained");
+            assertStoredOnce(load);
+        }
+    }
+
+    @Test
+    void machineOfTheLeaderIsOffAndThenLost() throws Exception {
+        install();
+        try (ServiceLoad load = load(Clients.WITH_TIMEOUTS)) {
+            String machine = machineOf(release.leader());
+            machines("off", machine);
+            load.awaitProgress("the leader's machine is off");
+            machines("on", machine);
+            await(
+                    "the pod has restarted",
+                    () -> release.kubectl(
+                                    "get", "pods", NODES, "--output=jsonpath={..containerStatuses[0].restartCount}")
+                            .contains("1"));
+            release.awaitVoters(3);
+            load.awaitProgress("it is on again");
+
+            String pod = release.leader();
+            String lost = machineOf(pod);
+            String spare = "node" + (Integer.parseInt(lost.substring("node".length())) + 3); // in the same zone
+            machines("off", lost);
+            load.awaitProgress("the leader's machine is lost");
+            machines("add", spare);
+            guide.run("lost-machine", "MACHINE=" + lost, "POD=" + pod);
+            release.awaitVoters(3);
+            load.awaitProgress("it is replaced");
+            assertThat(status()).contains(spare + " (" + pod + ")").doesNotContain("shared-");
+            assertStoredOnce(load);
+        }
+    }
+
+    @Test
+    void majorityOnOneMachineIsPreventedOrReported() throws Exception {
+        install();
+        String machine = machineOf(pod(2));
+        release.kubectl("cordon", machine);
+        try {
+            guide.run("replace-volume", "POD=" + pod(2));
+            await(
+                    "the pod cannot be placed",
+                    () -> release.field("pod/" + pod(2), ".status.conditions[0].message")
+                            .contains("topology spread"));
+
+            upgrade("topologySpreadConstraints: null");
+            await(
+                    "both alarms are raised",
+                    () -> status().contains(pod(2) + " shared-machine, " + pod(2) + " shared-zone"));
         } finally {
             release.kubectl("uncordon", machine);
         }
+        guide.run("replace-volume", "POD=" + pod(2));
         release.awaitReady(3);
-        load.awaitProgress("uncordoned");
+        await("the alarms have ended", () -> !status().contains("alarms"));
     }
 
-    private void loseVolume(String pod) throws Exception {
-        String claim = "pvc/data-" + pod;
-        String lost = release.field(claim, ".metadata.uid");
-        release.kubectl("delete", claim, "--wait=false");
-        // Before Kubernetes 1.27, a pod that is created while its old claim still exists gets no new one.
-        await(claim + " is a new claim", () -> {
-            release.kubectl("delete", "pod", pod, "--ignore-not-found");
-            return !List.of("", lost).contains(release.field(claim, ".metadata.uid"));
-        });
-    }
-
-    private void uninstall() throws Exception {
-        release.helm("uninstall", NAME);
+    @Test
+    void scheduledBackupIsRestored() throws Exception {
+        guide.shell("""
+                kubectl create --filename - <<END
+                apiVersion: v1
+                kind: PersistentVolumeClaim
+                metadata: {name: backups}
+                spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+                END
+                """).orThrow();
+        guide.set("backup: {location: 'pvc://backups'}");
+        install();
+        Map<String, String> before;
+        Map<String, String> after;
+        try (ServiceLoad load = load(Clients.DEFAULT)) {
+            assertThat(guide.run("backup")).contains("copied_bytes", "kept");
+            load.awaitProgress("backed up");
+            before = load.acknowledged();
+            upgrade("backup: {schedule: '* * * * *', keep: 1}");
+            await(
+                    "a scheduled backup is complete",
+                    () -> release.field("jobs", "..status.succeeded").contains("1"));
+            after = load.finish();
+        }
+        release.helm("uninstall", "logs", "--wait", "--cascade=foreground");
         await(
-                "all pods are gone",
-                () -> release.kubectl("get", "pods", NODES, "--output=name").isEmpty());
-    }
+                "the release has left no pod",
+                () -> release.kubectl("get", "pods", "--output=name").isEmpty());
+        release.kubectl("delete", "pvc", NODES);
 
-    private OutsideLoad load(int pods) throws Exception {
-        List<String> endpoints = new ArrayList<>();
-        for (int i = 0; i < pods; i++) {
-            endpoints.add("127.0.0.1:" + release.field("service/" + pod(i) + "-external", ".spec.ports[0].nodePort"));
+        guide.set("backup: {schedule: '@yearly'}");
+        guide.run("restore", "CLUSTER=" + NAMESPACE + "-logs");
+        release.kubectl("rollout", "status", "statefulset/restored-walnut");
+        for (String log : before.keySet()) {
+            String restored = release.walnut("restored-walnut-2", "", "read", log, "--node=localhost:7420");
+            assertThat(restored).startsWith(before.get(log));
+            assertThat(after.get(log)).startsWith(restored);
         }
-        return new OutsideLoad(Walnut.builder()
-                .endpoints(String.join(",", endpoints))
-                .tls(Tls.fromDirectory(release.unpack(NAME + "-admin", directory.resolve("admin"))))
-                .build());
+        release.helm("test", "restored");
+        assertThat(guide.shell("helm upgrade restored deploy/helm/walnut --values values.yaml")
+                        .err())
+                .containsAnyOf("the members have stored", "is for a restored cluster");
     }
 
-    private List<String> uids(int pods) throws Exception {
-        List<String> uids = new ArrayList<>();
-        for (int i = 0; i < pods; i++) {
-            uids.add(release.uid(pod(i)));
+    @Test
+    void applyingTwiceChangesNothing() throws Exception {
+        useProductionValues();
+        String clientSide = Guide.commands("apply").replace(" --server-side", "");
+        guide.shell(clientSide).orThrow();
+        release.awaitReady(3);
+        String secrets = release.field("secrets", "..resourceVersion");
+        List<String> first = pods();
+        try (ServiceLoad load = load(Clients.DEFAULT)) {
+            guide.shell(clientSide).orThrow();
+            guide.run("apply");
+            guide.run("apply");
+            assertThat(guide.shell(Guide.commands("apply").replace("kubectl apply", "kubectl diff"))
+                            .orThrow())
+                    .isEmpty();
+            assertThat(release.field("secrets", "..resourceVersion")).isEqualTo(secrets);
+
+            String nodes = release.field("secret/" + NAME + "-tls", ".data");
+            guide.set("tls: {clients: [orders]}");
+            guide.run("check");
+            guide.run("apply");
+            release.kubectl("wait", "jobs", "--all", "--for=condition=Complete", "--timeout=2m");
+            assertThat(release.field("secret/" + NAME + "-client-orders", ".data"))
+                    .contains("tls.key");
+            assertThat(release.field("secret/" + NAME + "-tls", ".data")).isEqualTo(nodes);
+            assertThat(pods()).isEqualTo(first);
+
+            guide.set("{config: {cluster: {join: always}}, tls: {revision: 2}}");
+            guide.run("apply");
+            release.awaitReady(3);
+            assertThat(release.field("secret/" + NAME + "-tls", ".data")).isNotEqualTo(nodes);
+            load.awaitProgress("applied");
+
+            guide.set("ports: {peer: 7431}");
+            Shell.Ended check = guide.attempt("check");
+            assertThat(check.exitCode()).isNotZero();
+            assertThat(check.out()).contains("the members have stored");
+            assertStoredOnce(load);
         }
-        return uids;
     }
 
-    private void renewCertificates() throws Exception {
-        List<String> before = uids(3);
-        String ca = secret("ca.crt");
-        String first = secret("tls.crt");
-        release.upgrade("tls.clients[0]=orders");
-        assertThat(secret("tls.crt")).isEqualTo(first);
-
-        release.upgrade("tls.revision=2");
-        String second = secret("tls.crt");
-        assertThat(second).isNotEqualTo(first);
-        assertThat(secret("ca.crt")).isEqualTo(ca);
-        // A change of the pod makes the kubelet update its volumes now, not within a minute or two.
-        release.kubectl("annotate", "pod", pod(2), "renewed=true");
-        await("the new certificate is served", () -> servedCertificate(pod(2)).equals(second));
-        assertThat(uids(3)).isEqualTo(before);
+    /** Without a pause between restarts, a cached address has no time to expire. */
+    private void useProductionValues() throws Exception {
+        guide.set(Files.readString(Path.of(Release.CHART, "values-production.yaml")));
+        guide.set("minReadySeconds: 0");
     }
 
-    private String secret(String file) throws Exception {
-        return Files.readString(
-                release.unpack(NAME + "-tls", directory.resolve("nodes")).resolve(file));
+    private void install() throws Exception {
+        useProductionValues();
+        assertThat(guide.run("install")).contains("Read a record over HTTP", "Listed the Kafka brokers");
+        release.awaitReady(3);
+        assertThat(status()).contains("zone1 (", "zone2 (", "zone3 (").doesNotContain("shared-");
     }
 
-    private String servedCertificate(String pod) throws Exception {
-        return release.kubectl(
-                "exec", pod, "--", "sh", "-c", "openssl s_client -alpn h2 -connect 127.0.0.1:7420 | openssl x509");
+    private void upgrade(String values) throws Exception {
+        guide.set(values);
+        guide.run("upgrade");
+    }
+
+    private void assertRefused(String values, String reason) throws Exception {
+        String good = Files.readString(guide.values());
+        List<String> before = pods();
+        String generation = release.field("statefulset/" + NAME, ".metadata.generation");
+        guide.set(values);
+
+        Shell.Ended ended = guide.attempt("upgrade");
+
+        System.out.println(ended.out() + ended.err());
+        assertThat(ended.exitCode()).isNotZero();
+        assertThat(ended.out() + ended.err()).contains(reason);
+        assertThat(release.field("statefulset/" + NAME, ".metadata.generation")).isEqualTo(generation);
+        assertThat(pods()).isEqualTo(before);
+        Files.writeString(guide.values(), good);
+    }
+
+    private ServiceLoad load(Clients clients) throws Exception {
+        return new ServiceLoad(release.unpack(NAME + "-admin", guide.directory().resolve("admin")), clients);
+    }
+
+    private void assertStoredOnce(ServiceLoad load) throws Exception {
+        assertStored(load.finish());
+    }
+
+    private void assertStored(Map<String, String> records) throws Exception {
+        for (var log : records.entrySet()) {
+            assertThat(release.walnut(pod(0), "", "read", log.getKey())).isEqualTo(log.getValue());
+        }
+        release.walnut(pod(0), "", "cluster", "hash"); // fails if the members differ
+    }
+
+    private String status() throws Exception {
+        return release.walnut(pod(0), "", "cluster", "status");
+    }
+
+    private List<String> pods() throws Exception {
+        return List.of(release.kubectl("get", "pods", NODES, "--output=jsonpath={.items[*].metadata.uid}")
+                .split(" ", -1));
+    }
+
+    private String machineOf(String pod) throws Exception {
+        return release.field("pod/" + pod, ".spec.nodeName");
+    }
+
+    private static void machines(String command, String machine) throws Exception {
+        Shell.run(Map.of(), "", List.of("kubernetes/cluster", command, machine)).orThrow();
     }
 }

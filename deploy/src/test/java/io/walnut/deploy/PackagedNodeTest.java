@@ -49,7 +49,7 @@ class PackagedNodeTest {
     @Test
     void theChartsCertificatesAndRulesWork() throws Exception {
         Path values = Files.writeString(root.resolve("values.yaml"), """
-                tls: {clients: [orders]}
+                tls: {clients: [orders], issuedBy: helm}
                 access: {rules: {rights: [{who: "client:orders", logs: "orders/*", verbs: [append]}]}}
                 """);
         List<JsonNode> resources = resources(new Helm(Path.of("helm/walnut").toAbsolutePath())
@@ -139,8 +139,8 @@ class PackagedNodeTest {
 
     @Test
     void theStatusOfAReadyNodeHasTheFieldsThatTheChartsHookReads() throws Exception {
-        NodeConfig config = configure("{config: {version: 2}, cluster: {id: one}, tls: {allow-plaintext: true}}");
-
+        NodeConfig config = configure(
+                "{config: {version: 2}, cluster: {id: one}, node: {machine: m, zone: z}, tls: {allow-plaintext: true}}");
         try (var _ = start(config, "")) {
             Path java = Path.of(System.getProperty("java.home"));
             assertThat(java(
@@ -152,7 +152,13 @@ class PackagedNodeTest {
                                     "--output=jsonl")
                             .orThrow())
                     .hasLineCount(1)
-                    .contains("\"node\":\"n1\"", "\"error\":null");
+                    .contains(
+                            "\"node\":\"n1\"",
+                            "\"error\":null",
+                            "\"leader\":\"n1\"",
+                            "\"version\":\"",
+                            "\"machine\":\"m\"",
+                            "\"zone\":\"z\"");
         }
     }
 

@@ -43,7 +43,8 @@ class PortableScriptsTest {
             "\\b(realpath|flock|setsid|nproc|tac|sha256sum|md5sum)\\b");
 
     /** These run in the Linux image, or install and start a Docker engine on Debian. */
-    private static final Set<String> LINUX_ONLY = Set.of("await.sh", "ensure-engine.sh");
+    private static final Set<String> LINUX_ONLY =
+            Set.of("api.sh", "await.sh", "rollback.sh", "test.sh", "ensure-engine.sh");
 
     private static Pattern anyOf(String... patterns) {
         return Pattern.compile(String.join("|", patterns));

@@ -19,9 +19,10 @@ import java.util.stream.IntStream;
 
 /** A release of the chart in the cluster that {@code WALNUT_TEST_KUBECONFIG} names, operated with helm and kubectl. */
 final class Release {
-    static final String NAME = "walnut";
+    static final String RELEASE = "logs";
+    static final String NAME = "logs-walnut";
     static final String CHART = Path.of("helm", "walnut").toAbsolutePath().toString();
-    static final String NODES = "--selector=app.kubernetes.io/name=walnut,app.kubernetes.io/instance=" + NAME;
+    static final String NODES = "--selector=app.kubernetes.io/name=walnut,app.kubernetes.io/instance=" + RELEASE;
     static final String NAMESPACE = "walnut-test";
 
     private static final Duration DEADLINE = Duration.ofMinutes(5);
@@ -42,7 +43,7 @@ final class Release {
 
     /** The property {@code walnut.values} may name a file with what this cluster needs, such as a storage class. */
     void install(String chart, String... settings) throws Exception {
-        List<String> arguments = new ArrayList<>(List.of("install", NAME, chart, "--create-namespace"));
+        List<String> arguments = new ArrayList<>(List.of("install", RELEASE, chart, "--create-namespace"));
         String values = System.getProperty("walnut.values", "");
         if (!values.isEmpty()) {
             arguments.add("--values=" + values);
@@ -51,7 +52,7 @@ final class Release {
     }
 
     void upgrade(String... settings) throws Exception {
-        helm(with(List.of("upgrade", NAME, CHART, "--reuse-values", "--wait"), settings));
+        helm(with(List.of("upgrade", RELEASE, CHART, "--reuse-values", "--wait"), settings));
     }
 
     private static String[] with(List<String> arguments, String... settings) {
@@ -127,6 +128,12 @@ final class Release {
     }
 
     void remove() throws Exception {
+        kubectl(
+                "delete",
+                "clusterrole,clusterrolebinding",
+                NAMESPACE + ":" + NAME + ":zone",
+                NAMESPACE + ":restored-walnut:zone",
+                "--ignore-not-found");
         kubectl("delete", "namespace", NAMESPACE, "--ignore-not-found", "--wait=true");
     }
 

@@ -72,7 +72,7 @@ class ScriptsTest {
 
         assertThat(ended.exitCode()).as(ended.err()).isEqualTo(unready.isEmpty() ? 0 : 1);
         if (!unready.isEmpty()) {
-            assertThat(ended.err()).contains("Not ready: " + unready + ". ", "--no-hooks");
+            assertThat(ended.err()).contains("Not ready: " + unready + ". ", "acceptRisk=change-");
         }
     }
 
@@ -86,7 +86,7 @@ class ScriptsTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"?--, ?++, 1", "-++, +++, 0", "'', '', 0"})
+    @CsvSource({"?--, ?++, 1", "-++, +++, 0", "'', '', 1", "???, ???, 1"})
     void aPassingStateDoesNotDecideAboutARollout(String first, String later, int exitCode) throws Exception {
         Shell.install(directory.resolve("walnut"), """
                 if mkdir "$0.asked" 2>/dev/null; then echo '%s'; exit 4; fi
@@ -119,6 +119,27 @@ class ScriptsTest {
         assertThat(run(environment, "helm/walnut/scripts/start.sh").orThrow()).isEqualToNormalizingWhitespace(runs);
     }
 
+    @ParameterizedTest
+    @CsvSource({"+++, 0", "?+++?, 0", "?-?, 0", "???, 0", "?++, 1"})
+    void aRollbackIsRefusedOnlyIfItWouldStopAWorkingCluster(String pods, int exitCode) throws Exception {
+        Shell.install(directory.resolve("walnut"), "echo asked >&2; echo '" + status(pods) + "'");
+
+        Shell.Ended ended = rollout(pods.length(), pods.length(), "old", "true");
+
+        assertThat(ended.exitCode()).isEqualTo(exitCode);
+        assertThat(ended.err()).containsOnlyOnce("asked");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"a b c a b, 3, 0", "a b a c b, 3, 1", "a a a a a, 3, 0", "a b c a b, 1, 0"})
+    void scalingInDoesNotPutAMajorityIntoOneZone(String zones, int wanted, int exitCode) throws Exception {
+        Shell.install(directory.resolve("walnut"), """
+                for zone in %s; do printf '{"node":"w-%%d","zone":"%%s"}\\n' $((i++)) $zone; done
+                """.formatted(zones));
+
+        assertThat(rollout(5, wanted, "new").exitCode()).isEqualTo(exitCode);
+    }
+
     @Test
     void theImageGetsThePinnedBaseAndTheTagOfTheChart() throws Exception {
         Path docker = Files.createDirectories(directory.resolve("deploy/docker"));
@@ -140,6 +161,10 @@ class ScriptsTest {
     }
 
     private Shell.Ended rollout(int installed, int wanted, String installedTemplate) throws Exception {
+        return rollout(installed, wanted, installedTemplate, "");
+    }
+
+    private Shell.Ended rollout(int installed, int wanted, String installedTemplate, String rollback) throws Exception {
         Shell.install(directory.resolve("sleep"), "");
         return run(
                 Map.of(
@@ -152,13 +177,16 @@ class ScriptsTest {
                         "INSTALLED_TEMPLATE",
                         installedTemplate,
                         "WANTED_TEMPLATE",
-                        "new"),
+                        "new",
+                        "ROLLBACK",
+                        rollback),
                 "helm/walnut/scripts/rollout.sh");
     }
 
     /** The fields of {@code cluster status} that the script reads. PackagedNodeTest checks them against a real node. */
     private static String status(String pods) {
-        Map<Character, String> errors = Map.of('+', "null", '-', "\"catching up\"", '?', "\"no answer\"");
+        Map<Character, String> errors =
+                Map.of('+', "null", '-', "\"no leader\",\"version\":\"1\"", '?', "\"no answer\"");
         return IntStream.range(0, pods.length())
                 .mapToObj(i -> "{\"node\":\"w-%d\",\"error\":%s}".formatted(i, errors.get(pods.charAt(i))))
                 .collect(Collectors.joining("\n"));
