@@ -195,6 +195,7 @@ startupTimeoutSeconds: 3600
 terminationGracePeriodSeconds: 30
 
 # The pause between the restarts of a rolling change. It should cover the time for which your DNS servers cache a pod's old address.
+# Kubernetes 1.34 makes this pause, but earlier versions may not.
 minReadySeconds: 30
 
 # Overrides the refusal of one change that could take the majority away. The refusal gives the value.
