@@ -57,11 +57,20 @@ final class CheckedConsumer {
     /** Connect and Streams wait for this, also if the log ends in a gap. */
     void readToEnd(RandomGenerator random, ModelLog log) throws Exception {
         long position = log.start;
+        // A range that was fetched for a consumer which has moved to another node keeps its room in the cache for half
+        // of this time.
+        long patienceMs =
+                scene.group.nodes.getFirst().config.tier().readTimeout().toMillis();
+        long movedMs = scene.scheduler.millis();
         for (int fruitless = 0; position < log.stableOffset(); ) {
             long from = position;
             position = Math.max(fetch(random, log.name, from), log.start);
             fruitless = position > from ? 0 : fruitless + 1;
-            check(fruitless < 30, "a consumer reaches the end", () -> "it stays at offset " + from + " of " + log.name);
+            movedMs = position > from ? scene.scheduler.millis() : movedMs;
+            check(
+                    fruitless < 30 || (fruitless < 1000 && scene.scheduler.millis() - movedMs < patienceMs),
+                    "a consumer reaches the end",
+                    () -> "it stays at offset " + from + " of " + log.name);
         }
     }
 
