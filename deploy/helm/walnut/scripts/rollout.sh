@@ -12,7 +12,7 @@
 set -uo pipefail
 
 # Covers both sides of the change, so that a value that stays in the release does not accept a later change.
-change=change-$(cksum <<<"${INSTALLED:-} ${INSTALLED_TEMPLATE:-} $WANTED $WANTED_TEMPLATE ${WANTED_ISSUER:-}" | cut -d' ' -f1)
+change=change-$(printf %s "${INSTALLED:-}${INSTALLED_TEMPLATE:-}$WANTED$WANTED_TEMPLATE${WANTED_ISSUER:-}" | sha256sum | cut -c-8)
 
 refuse_risk() {
   local option="--set acceptRisk=$change"

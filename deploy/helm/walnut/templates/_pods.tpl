@@ -94,3 +94,29 @@ resources:
   requests:
     storage: {{ .Values.persistence.size }}
 {{- end }}
+
+{{/*
+The check of rollout.sh for unready pods, with the same value for acceptRisk. If only the hook refused, --rollback-on-failure would wait for
+the unready pod until its timeout.
+*/}}
+{{- define "walnut.requireReadyPods" -}}
+{{- $name := include "walnut.name" . }}
+{{- $old := (include "walnut.installed" (list . "ConfigMap" (print $name "-members")) | fromJson).data | default dict }}
+{{- $new := include "walnut.members" . | fromYaml }}
+{{- $change := list $old.peers $old.template $new.peers $new.template $new.issuer | join "" | sha256sum | trunc 8 | print "change-" }}
+{{- if and $old.peers (ne (toString $old.template) $new.template) (ne $change (toString .Values.acceptRisk)) }}
+{{- $unready := "" }}
+{{- range min (splitList "," $old.peers | len) (include "walnut.replicas" .) | int | until }}
+{{- $pod := printf "%s-%d" $name . }}
+{{- $ready := false }}
+{{- range lookup "v1" "Pod" $.Release.Namespace $pod | dig "status" "conditions" list }}
+{{- $ready = or $ready (and (eq .type "Ready") (eq .status "True")) }}
+{{- end }}
+{{- if not $ready }}
+{{- $unready = $pod }}
+{{- else if $unready }}
+{{- fail (printf "Not ready: %s. This change would restart %s before it, which can take the majority away. Wait until all pods are ready. To accept the risk, repeat this change with --set acceptRisk=%s" $unready $pod $change) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}

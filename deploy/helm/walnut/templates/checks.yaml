@@ -6,6 +6,8 @@
 {{- if .Release.IsUpgrade }}
 {{- if not (lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 1) }}
 {{- $scripts = without $scripts "rollout.sh" }}
+{{- else }}
+{{- include "walnut.requireReadyPods" . }}
 {{- end }}
 {{- end }}
 
