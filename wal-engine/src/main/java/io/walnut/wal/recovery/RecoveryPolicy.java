@@ -13,9 +13,15 @@ import java.util.OptionalLong;
  * @param copies directory with good copies of segments of this log, from a checkpoint or a backup. Damaged and lost records
  *     are restored from there if it has them. The directory is only read, and the caller closes it
  * @param listener receives the progress of a full verification, and may stop it
+ * @param durableLsn the caller knows that all records below this LSN were durable; 0 if it knows nothing. Good frames after a bad one
+ *     of these records are then not dropped as a torn write
  */
 public record RecoveryPolicy(
-        OnCorruption onCorruption, OptionalLong endLsn, Optional<Storage> copies, RecoveryListener listener) {
+        OnCorruption onCorruption,
+        OptionalLong endLsn,
+        Optional<Storage> copies,
+        RecoveryListener listener,
+        long durableLsn) {
 
     /** What an open does if durable bytes are damaged. */
     public enum OnCorruption {
@@ -34,26 +40,35 @@ public record RecoveryPolicy(
         }
     }
 
+    public RecoveryPolicy(
+            OnCorruption onCorruption, OptionalLong endLsn, Optional<Storage> copies, RecoveryListener listener) {
+        this(onCorruption, endLsn, copies, listener, 0);
+    }
+
     /** Returns the default policy: fail on corruption, keep all records, use no copies and no listener. */
     public static RecoveryPolicy defaults() {
         return new RecoveryPolicy(OnCorruption.FAIL, OptionalLong.empty(), Optional.empty(), progress -> true);
     }
 
     public RecoveryPolicy withOnCorruption(OnCorruption what) {
-        return new RecoveryPolicy(what, endLsn, copies, listener);
+        return new RecoveryPolicy(what, endLsn, copies, listener, durableLsn);
     }
 
     /** Returns a policy that drops the records from {@code lsn} on. */
     public RecoveryPolicy withEndLsn(long lsn) {
-        return new RecoveryPolicy(onCorruption, OptionalLong.of(lsn), copies, listener);
+        return new RecoveryPolicy(onCorruption, OptionalLong.of(lsn), copies, listener, durableLsn);
     }
 
     /** Returns a policy that restores damaged and lost records from segments in another directory. */
     public RecoveryPolicy withCopies(Storage from) {
-        return new RecoveryPolicy(onCorruption, endLsn, Optional.of(from), listener);
+        return new RecoveryPolicy(onCorruption, endLsn, Optional.of(from), listener, durableLsn);
     }
 
     public RecoveryPolicy withListener(RecoveryListener newListener) {
-        return new RecoveryPolicy(onCorruption, endLsn, copies, newListener);
+        return new RecoveryPolicy(onCorruption, endLsn, copies, newListener, durableLsn);
+    }
+
+    public RecoveryPolicy withDurableLsn(long lsn) {
+        return new RecoveryPolicy(onCorruption, endLsn, copies, listener, lsn);
     }
 }

@@ -99,8 +99,9 @@ public final class DamagedStart {
     }
 
     private Wal salvage() throws IOException {
+        RecoveryPolicy policy = options.recovery().withDurableLsn(LostEntryDetector.durableEnd(group));
         try {
-            return opener.open(directory, options);
+            return opener.open(directory, options.withRecovery(policy));
         } catch (WalCorruptException e) {
             LOG.warn("repairing the log: {}", e.getMessage());
             RecoveryReport report = e.report().orElse(null);
@@ -116,8 +117,7 @@ public final class DamagedStart {
                 LostEntryDetector.forfeitVote(group);
             }
             return opener.open(
-                    directory,
-                    options.withRecovery(options.recovery().withOnCorruption(RecoveryPolicy.OnCorruption.QUARANTINE)));
+                    directory, options.withRecovery(policy.withOnCorruption(RecoveryPolicy.OnCorruption.QUARANTINE)));
         }
     }
 

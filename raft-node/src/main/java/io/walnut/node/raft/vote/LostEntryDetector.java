@@ -133,6 +133,14 @@ public final class LostEntryDetector {
                 .isPresent();
     }
 
+    /** Returns the end (exclusive) of the entries that a stopped member is known to have had on its disk. */
+    public static long durableEnd(Path groupDirectory) throws IOException {
+        return AckWatermark.read(groupDirectory.resolve(FILE_NAME))
+                .filter(mark -> !mark.voteless())
+                .map(mark -> mark.end().getIndex() + 1)
+                .orElse(0L);
+    }
+
     /** Durably takes the vote from this running member, until it has caught up anew. Needs no lock of Ratis or the log. */
     public synchronized void forfeitVote() throws IOException {
         target = null;

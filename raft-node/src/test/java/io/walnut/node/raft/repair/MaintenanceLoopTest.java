@@ -139,6 +139,23 @@ class MaintenanceLoopTest {
     }
 
     @Test
+    void damageInTheLastWriteDropsNoLaterEntryThatIsCommitted() throws IOException {
+        SimulatedMember n2 = world.raft.member("n2"); // it got all its entries in one write
+        world.raft.replicate(1);
+        for (int i = 0; i < 3; i++) { // until its watermark covers them
+            scheduler.jump(Duration.ofSeconds(1));
+        }
+        n2.crash();
+        Rot.find(n2.directory, List.copyOf(world.raft.history.proposed()).get(1).bytes())
+                .flip();
+
+        n2.start();
+
+        assertThat(n2.log.wal().read(3).lsn()).isEqualTo(3);
+        world.finish();
+    }
+
+    @Test
     void erasingWaitsForFreeSpaceAndItsAlarmOutlastsARestart() throws IOException {
         n1.eraseWithin = Duration.ofMinutes(4);
         n1.freeBytes = 2 * n1.store.segmentBytes();

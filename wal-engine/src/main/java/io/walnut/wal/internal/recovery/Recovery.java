@@ -369,7 +369,7 @@ public final class Recovery {
             findings.add(missing(file, lsn, header.baseLsn()));
             return classify(file, later, header.baseLsn(), wanted);
         }
-        TailFile.Classification classification = file.classify(lsn, later);
+        TailFile.Classification classification = file.classify(lsn, later, policy.durableLsn());
         TailScan scan = classification.scan();
         Verdict verdict = scan.endLsn() < wanted ? Verdict.CORRUPT : classification.verdict();
         SegmentFinding finding = new SegmentFinding(

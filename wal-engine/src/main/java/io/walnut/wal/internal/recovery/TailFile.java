@@ -72,8 +72,9 @@ record TailFile(
      * Classifies the file, whose first LSN should be {@code lsn}.
      *
      * @param later files with higher ids
+     * @param durableLsn as in the policy of the recovery
      */
-    Classification classify(long lsn, List<TailFile> later) throws UnsupportedVersionException {
+    Classification classify(long lsn, List<TailFile> later, long durableLsn) throws UnsupportedVersionException {
         long next = nextBase(later);
         if (header == null || header.baseLsn() != lsn) {
             return classifyWithoutHeader(lsn, next, later);
@@ -101,7 +102,9 @@ record TailFile(
                     "the file has " + bytes.limit() + " bytes of " + header.madeBytes()
                             + ", and no trailer ends it: it was cut short from outside");
         }
-        TailScan.Remainder remainder = TailScan.scanRemainder(bytes, (int) scan.endPosition(), scan.endLsn(), header);
+        boolean wasDurable = scan.endLsn() < durableLsn && header.madeBytes() > 0; // an unfinished copy was not
+        TailScan.Remainder remainder =
+                TailScan.scanRemainder(bytes, (int) scan.endPosition(), scan.endLsn(), header, wasDurable);
         long proof = remainder.provenLsn();
         if (proof >= 0) {
             return corrupt(
@@ -156,8 +159,8 @@ record TailFile(
         if (trailer != null) {
             return corrupt(nothing, trailer.endLsn(), "it has no header; its trailer says that it was whole");
         }
-        long proof =
-                TailScan.scanRemainder(bytes, SegmentHeader.BYTES, lsn, null).provenLsn();
+        long proof = TailScan.scanRemainder(bytes, SegmentHeader.BYTES, lsn, null, false)
+                .provenLsn();
         if (proof >= 0) {
             return corrupt(nothing, proof, "LSN " + proof + " in it proves that its beginning had been durable");
         }

@@ -132,8 +132,11 @@ public record TailScan(FrameIndex index, long endLsn, long endPosition, long kno
      * </ul>
      *
      * <p>A copy of a frame of this segment in a later payload proves as much as the frame itself.
+     *
+     * @param wasDurable whether that is known already, so that any later frame counts
      */
-    public static Remainder scanRemainder(ByteBuffer bytes, int from, long lsn, @Nullable SegmentHeader header) {
+    public static Remainder scanRemainder(
+            ByteBuffer bytes, int from, long lsn, @Nullable SegmentHeader header, boolean wasDurable) {
         boolean ofSegment = false;
         Integer salt = header != null ? Integer.valueOf(header.salt()) : saltOfFirstFrame(bytes, lsn);
         int last = bytes.limit() - FrameFormat.HEADER_BYTES; // a truncated file may end between two multiples of 8
@@ -158,7 +161,8 @@ public record TailScan(FrameIndex index, long endLsn, long endPosition, long kno
             }
             FrameFormat.Header frame = candidate(bytes, at, salt);
             if (frame != null) {
-                if (lsn < frame.durableLsn() && frame.durableLsn() <= frame.firstLsn()) {
+                if (lsn < (wasDurable ? frame.firstLsn() : frame.durableLsn())
+                        && frame.durableLsn() <= frame.firstLsn()) {
                     return new Remainder(frame.firstLsn(), true);
                 }
                 ofSegment = true;
