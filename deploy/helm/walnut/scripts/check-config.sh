@@ -13,7 +13,7 @@ refuse() {
 
 if [ -n "${INSTALLED:-}" ]; then
   [ "${INSTALLED_IDENTITY:-$WANTED_IDENTITY}" = "$WANTED_IDENTITY" ] ||
-    refuse "Found $WANTED_IDENTITY, but the members have stored $INSTALLED_IDENTITY. Keep these values."
+    refuse "Found $WANTED_IDENTITY, but the members have stored $INSTALLED_IDENTITY. Keep the stored values."
   [ "${WANTED%%,*}" = "${INSTALLED%%,*}" ] ||
     refuse "Found ${WANTED%%,*}, but the members have stored ${INSTALLED%%,*}. Keep ports.peer, ports.client and clusterDomain."
   for secret in "$CANDIDATE"/secrets/*; do
@@ -24,7 +24,7 @@ if [ -n "${INSTALLED:-}" ]; then
   done
 fi
 # The JVM options of a node may need its heap and volumes.
-WALNUT_JAVA_OPTS='' JAVA_TOOL_OPTIONS='' WALNUT_NODE_ID=$NAME-0 WALNUT_PEERS=$WANTED WALNUT_HEAP=128m \
+env -u WALNUT_JAVA_OPTS -u JAVA_TOOL_OPTIONS WALNUT_NODE_ID=$NAME-0 WALNUT_PEERS=$WANTED WALNUT_HEAP=128m \
   WALNUT_TLS_ALLOW_PLAINTEXT=${PLAINTEXT:-} walnut server --config "$CANDIDATE/config/walnut.yaml" --print-config >/dev/null ||
   refuse "A node would not start with these values. Correct 'config' or 'extraEnv'."
 [ ! -e "$CANDIDATE/access/access.yaml" ] || walnut certs check-access "$CANDIDATE/access/access.yaml" >/dev/null ||

@@ -49,3 +49,4 @@ for pod in "${wanted[@]}"; do
   fi
 done
 echo "$members"
+echo "The members are ready for this change."

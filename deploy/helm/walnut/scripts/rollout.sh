@@ -3,6 +3,7 @@
 #   WANTED, INSTALLED, NAME, ROLLBACK    as for resize.sh
 #   WANTED_TEMPLATE, INSTALLED_TEMPLATE  checksums of the pod template after and before this change
 #   WANTED_ISSUER, INSTALLED_ISSUER      the source of the certificates
+#   WANTED_VOLUME, INSTALLED_VOLUME      the size and class of the volumes
 #   ACCEPT_RISK                          the value acceptRisk
 #   SERVING                              set by rollback.sh if a pod is ready
 #
@@ -16,7 +17,7 @@ change=change-$(printf %s "${INSTALLED:-}${INSTALLED_TEMPLATE:-}$WANTED$WANTED_T
 
 refuse_risk() {
   local option="--set acceptRisk=$change"
-  [ -z "${ROLLBACK:-}" ] || option=--no-hooks
+  [ -z "${ROLLBACK:-}" ] || option="--no-hooks. To give up, roll back to the revision that 'helm history' shows as deployed."
   echo "$* No pod was changed. To accept the risk, repeat this change with $option" >&2
   exit 1
 }
@@ -94,7 +95,9 @@ check_scale_in() {
   done
 }
 
-if [[ -n ${INSTALLED:-} && ${ACCEPT_RISK:-} != "$change" ]]; then
+if [[ -n ${INSTALLED:-} && (-n ${ROLLBACK:-} || ${ACCEPT_RISK:-} != "$change") ]]; then
+  [[ -z ${INSTALLED_VOLUME:-} || $INSTALLED_VOLUME = "$WANTED_VOLUME" ]] ||
+    refuse_risk "Found $WANTED_VOLUME, but Kubernetes cannot change $INSTALLED_VOLUME in a StatefulSet. To grow the volumes, edit their claims."
   [[ -z ${INSTALLED_ISSUER:-} || $INSTALLED_ISSUER = "$WANTED_ISSUER" ]] ||
     refuse_risk "The source of the certificates changes from $INSTALLED_ISSUER to $WANTED_ISSUER. Nodes with different CAs cannot talk" \
       "to each other, so stop all pods first."

@@ -39,6 +39,7 @@ clusterId={{ dig "cluster" "id" "" . }} ports.client={{ dig "client" "port" "" .
 peers: {{ include "walnut.peers" . | quote }}
 template: {{ include "walnut.templateChecksum" . | quote }}
 identity: {{ include "walnut.config" . | fromYaml | include "walnut.identity" | quote }}
+volume: {{ printf "persistence.size=%s storageClassName=%s" .Values.persistence.size (.Values.persistence.storageClassName | default "") | quote }}
 {{- $security := include "walnut.security" . | fromYaml }}
 issuer: {{ ternary (coalesce $security.tls.existingSecret ($security.tls.issuerRef).name "the chart's CA") "none" $security.secure | quote }}
 {{- end }}

@@ -91,7 +91,7 @@ spec: {{- include "walnut.jobPod" . | nindent 2 }}
 {{- $name := include "walnut.name" .root }}
 {{- $members := include "walnut.members" .root | fromYaml }}
 {{- $env := .env | default list }}
-{{- range $suffix, $key := dict "" "peers" "_TEMPLATE" "template" "_IDENTITY" "identity" "_ISSUER" "issuer" }}
+{{- range $suffix, $key := dict "" "peers" "_TEMPLATE" "template" "_IDENTITY" "identity" "_ISSUER" "issuer" "_VOLUME" "volume" }}
 {{- $installed := dict "configMapKeyRef" (dict "name" (print $name "-members") "key" $key "optional" true) }}
 {{- $env = append $env (dict "name" (print "WANTED" $suffix) "value" (get $members $key)) }}
 {{- $env = append $env (dict "name" (print "INSTALLED" $suffix) "valueFrom" $installed) }}

@@ -115,7 +115,7 @@ the unready pod until its timeout.
 {{- if not $ready }}
 {{- $unready = $pod }}
 {{- else if $unready }}
-{{- fail (printf "Not ready: %s. This change would restart %s before it, which can take the majority away. Wait until all pods are ready. To accept the risk, repeat this change with --set acceptRisk=%s" $unready $pod $change) }}
+{{- fail (printf "Not ready: %s. This change would restart the higher pods first, which can take the majority away. Wait until all pods are ready. To accept the risk, repeat this change with --set acceptRisk=%s" $unready $change) }}
 {{- end }}
 {{- end }}
 {{- end }}

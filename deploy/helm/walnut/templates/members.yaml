@@ -16,7 +16,7 @@
 {{- $installed := fromYaml . | include "walnut.identity" }}
 {{- $wanted := include "walnut.config" $ | fromYaml | include "walnut.identity" }}
 {{- if ne $installed $wanted }}
-{{- fail (printf "found %s, but the members have stored %s. Keep these values" $wanted $installed) }}
+{{- fail (printf "found %s, but the members have stored %s. Keep the stored values" $wanted $installed) }}
 {{- end }}
 {{- end }}
 # Apart from the configuration, so that scaling restarts no pod. A node needs the list only to find its cluster when it starts.

@@ -86,6 +86,7 @@ class ChartOptionsTest {
         }
         assertThat(runHook(chart, "tls: {issuerRef: {name: other}}", installed).err())
                 .contains("source of the certificates");
+        assertThat(runHook(chart, "persistence: {size: 20Gi}", installed).err()).contains("edit their claims");
         assertThat(runHook(chart, "clusterId: other", installed).err()).contains("the members have stored");
         assertThat(runHook(chart, "clusterDomain: other", installed).err()).contains("the members have stored");
     }
