@@ -48,7 +48,7 @@ final class BatchSender {
     private final Map<String, Integer> nextSequences = new HashMap<>();
 
     /** The logs in which a late copy of an old batch may have set the sequence back, as it does in Kafka. */
-    private final Set<String> repeatedIn = new HashSet<>();
+    final Set<String> repeatedIn = new HashSet<>();
 
     private record SentBatch(List<WrittenRecord> records, ProduceRequest request) {}
 

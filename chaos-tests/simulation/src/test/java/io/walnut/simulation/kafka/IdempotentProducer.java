@@ -35,7 +35,13 @@ final class IdempotentProducer {
                     new ProducerEpoch(
                             response.data().producerId(), response.data().producerEpoch()));
         }
-        boolean acknowledged = sender.send(random, log, _ -> {}) == Errors.NONE;
+        int epoch = sender.producer.epoch();
+        Errors error = sender.send(random, log, _ -> {
+            if (sender.producer.epoch() > epoch) {
+                sender.repeatedIn.add(log); // a log that had forgotten the producer now knows only the old epoch
+            }
+        });
+        boolean acknowledged = error == Errors.NONE;
         if (!acknowledged) {
             client.say("gives up its batches, and raises its epoch");
             sender = new BatchSender(
