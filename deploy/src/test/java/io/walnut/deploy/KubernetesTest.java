@@ -92,7 +92,7 @@ class KubernetesTest {
         install();
         Map<String, String> records;
         try (ServiceLoad load = load(Clients.DEFAULT)) {
-            assertRefused("config: {wal: {segment-sise: 64MiB}}", "wal.segment-size");
+
             assertRefused("access: {rules: {rights: [{who: anyone, verbs: [raed]}]}}", "raed");
             assertRefused("ports: {peer: 7431}", "the members have stored");
             assertRefused("ports: {client: 7430}", "the members have stored");
@@ -102,10 +102,15 @@ class KubernetesTest {
                     kubectl create secret generic stranger --from-file=tls.key,tls.crt,ca.crt=tls.crt
                     """).orThrow();
             assertRefused("tls: {adminSecret: stranger}", "Cannot reach the cluster");
+            assertRefused("config: {wal: {segment-sise: 64MiB}}", "wal.segment-size");
             load.awaitProgress("refused");
             records = load.finish();
         }
 
+        int good = Manifests.YAML
+                .readTree(release.helm("get", "metadata", "logs", "--output=yaml"))
+                .get("revision")
+                .asInt();
         release.helm(
                 "upgrade", "logs", Release.CHART, "--reuse-values", "--no-hooks", "--set=config.wal.segment-sise=1");
         release.kubectl("delete", "pod", pod(0));
@@ -113,11 +118,11 @@ class KubernetesTest {
                 "no pod is ready",
                 () -> release.field("statefulset/" + NAME, ".status.readyReplicas")
                         .isEmpty());
-        assertThat(guide.attempt("rollback", "REVISION=2").err())
+        assertThat(guide.attempt("rollback", "REVISION=" + (good - 1)).err())
                 .as("a return to the refused revision")
                 .contains("wal.segment-size");
         long begin = System.nanoTime();
-        guide.run("rollback", "REVISION=1");
+        guide.run("rollback", "REVISION=" + good);
         System.out.println(
                 "load: the rollback took " + TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - begin) + " s");
         assertStored(records);
