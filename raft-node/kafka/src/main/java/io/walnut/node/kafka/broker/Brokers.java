@@ -22,7 +22,8 @@ public final class Brokers implements AutoCloseable {
     /**
      * The brokers as this node knows them at one moment. All lists are sorted by broker id.
      *
-     * @param nodes the reachable members that have the port in question, including learners but not standbys
+     * @param nodes the reachable members that have the port in question, including learners but not standbys. Without a leader,
+     *     the unreachable ones too
      * @param leader one of {@code nodes}; empty if no leader is known or if it does not have that port
      * @param leaderEpoch the term
      * @param replicas the voters, reachable or not
@@ -94,7 +95,10 @@ public final class Brokers implements AutoCloseable {
             // Raft knows best whether the leader is reachable.
             boolean leads = member.id().equals(status.leader());
             BrokerDiscovery.Contact contact = discovery.contact(member, status.ready());
-            if (contact == null || !(leads || contact.reachable())) {
+            // Without a leader, this node may be the one that is cut off or removed. Its clients must not forget the
+            // others.
+            if (contact == null
+                    || !(leads || contact.reachable() || status.leader().isEmpty())) {
                 continue;
             }
             Optional<Node> node = contact.announcement().asNode(id, external);
@@ -104,7 +108,7 @@ public final class Brokers implements AutoCloseable {
             }
             if (node.isPresent()
                     && member.votes()
-                    && (leads || contact.announcement().ready())) {
+                    && (leads || (contact.reachable() && contact.announcement().ready()))) {
                 inSync.add(id);
             }
         }

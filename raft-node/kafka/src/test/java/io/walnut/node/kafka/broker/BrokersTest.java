@@ -115,6 +115,24 @@ class BrokersTest {
     }
 
     @Test
+    @Tag("full")
+    void aNodeThatReachesNoOtherStillNamesThem() throws Exception {
+        try (KafkaCluster cluster = new KafkaCluster(directory, 3, settings)) {
+            cluster.walnut().createLog("orders/0");
+            int leader = cluster.leader();
+            int port = cluster.port(leader % 3 + 1, "kafka");
+            await("all are in sync", () -> partition(port).isrNodes().size() == 3);
+
+            cluster.stop((leader + 1) % 3 + 1);
+            await("the node is left out", () -> metadata(port).brokers().size() == 2);
+            cluster.stop(leader);
+            await("it knows no leader", () -> metadata(port).controller() == null);
+
+            assertThat(metadata(port).brokers()).hasSize(3);
+        }
+    }
+
+    @Test
     void anAnnouncementOfALaterVersionMayHaveMoreLines() {
         Announcement announcement = Announcement.decode("[::1]:7423\n\n\ntrue\nmore\n".getBytes(StandardCharsets.UTF_8))
                 .orElseThrow();
