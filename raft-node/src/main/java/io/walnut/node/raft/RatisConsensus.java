@@ -10,16 +10,19 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.Applier;
-import org.apache.ratis.server.impl.ElectionPause;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.IOUtils;
 import org.apache.ratis.util.TimeDuration;
 
 /** A division of Ratis, as cleaning and repairs see it. */
 record RatisConsensus(RaftServer.Division division) implements Consensus {
+    private static final long STEP_DOWN_MS = 3_000;
+
     @Override
     public String id() {
         return division.getId().toString();
@@ -77,7 +80,16 @@ record RatisConsensus(RaftServer.Division division) implements Consensus {
     }
 
     @Override
-    public void stepDown() {
-        ElectionPause.stepDown(division);
+    public void stepDown() throws IOException {
+        if (division.getInfo().isLeader()) {
+            var _ = division.getRaftServer()
+                    .transferLeadershipAsync(new TransferLeadershipRequest(
+                            ClientId.randomId(),
+                            division.getId(),
+                            division.getGroup().getGroupId(),
+                            0,
+                            null,
+                            STEP_DOWN_MS));
+        }
     }
 }

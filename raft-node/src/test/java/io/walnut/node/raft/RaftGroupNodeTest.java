@@ -61,6 +61,18 @@ class RaftGroupNodeTest {
     }
 
     @Test
+    void aRepairCanMakeTheLeaderStepDown() throws Exception {
+        try (LoopbackCluster cluster = LoopbackCluster.started(directory, 3)) {
+            RaftGroupNode leader = cluster.node(cluster.awaitLeader());
+            long term = leader.status().term();
+
+            new RatisConsensus(leader.division()).stepDown();
+
+            await("another term has begun", () -> leader.status().term() > term);
+        }
+    }
+
+    @Test
     void theRecommendedSizesFitTogether() throws Exception {
         try (LoopbackCluster cluster = LoopbackCluster.started(
                 directory,

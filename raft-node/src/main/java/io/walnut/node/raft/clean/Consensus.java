@@ -29,7 +29,7 @@ public interface Consensus {
     long takeSnapshot() throws IOException;
 
     /** Makes this member a follower soon, if it leads. */
-    void stepDown();
+    void stepDown() throws IOException;
 
     /** Sends a named request to another member. Does not block. */
     CompletableFuture<ByteString> call(String member, String name, ByteString request);

@@ -3,19 +3,10 @@ package org.apache.ratis.server.impl;
 import java.io.IOException;
 import java.time.Duration;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.leader.LeaderState;
 
 /** Pauses a member's elections, or starts one before its timeout. The callers decide whether the member may stand. */
 public final class ElectionPause {
     private ElectionPause() {}
-
-    /** Makes a leader step down soon. Unlike a transfer, this also works before it has committed an entry. */
-    public static void stepDown(RaftServer.Division division) {
-        ((RaftServerImpl) division)
-                .getRole()
-                .getLeaderState()
-                .ifPresent(leader -> leader.submitStepDownEvent(LeaderState.StepDownReason.FORCE));
-    }
 
     /** Turns a candidate into a follower, which stands for election again when it has heard no leader for long enough. */
     public static void standAgain(RaftServer.Division division) throws IOException {
