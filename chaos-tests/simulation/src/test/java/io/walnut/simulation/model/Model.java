@@ -39,6 +39,10 @@ public final class Model {
 
     final LogStateMachine replica = new LogStateMachine();
     long nowMs;
+
+    /** When the version of the state last changed. */
+    long upgradedMs = Long.MIN_VALUE;
+
     private final NavigableMap<Long, ModelLog> logs = new TreeMap<>();
     private final RemovalRules removals = new RemovalRules(this);
     private final Coverage coverage;
@@ -165,8 +169,10 @@ public final class Model {
                     say("The leader archives offsets " + extent.fromOffset() + " to " + (extent.toOffset() - 1) + " of "
                             + log(extent.logId()).name + ".");
                 });
-            case Command.Upgrade upgrade ->
+            case Command.Upgrade upgrade -> {
+                upgradedMs = nowMs;
                 markAll(Feature.UPGRADE, "The state switches to version " + upgrade.version() + ".");
+            }
             case Command.Rewind _ -> markAll(Feature.REWIND, "The leader sets the time of the logs back.");
             // ModelTransactions judges these.
             case Command.InitTransactions _, Command.EndTransaction _, Command.ExpireTransactions _ -> {}

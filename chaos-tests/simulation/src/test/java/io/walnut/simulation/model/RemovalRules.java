@@ -106,7 +106,10 @@ record RemovalRules(Model model) {
         ModelLog log = record.log;
         String key = record.payload.key();
         record.compactedMs = model.nowMs;
-        if (record.payload.value() != null && model.version() >= StateVersion.DELETE_HOLDS) {
+        // A compaction that began before the switch may have kept its holds only in the memory of the leader.
+        if (record.payload.value() != null
+                && model.version() >= StateVersion.DELETE_HOLDS
+                && beganMs > model.upgradedMs) {
             record.inTablesUntilMs = Math.min(record.expiresMs(), beganMs + log.settingOrDay(Setting.KEEP_DELETES_MS));
         }
         if (key != null && !isSuperseded(record)) {
