@@ -23,7 +23,7 @@ if [ -n "${INSTALLED:-}" ]; then
     [[ ! -d $CANDIDATE/tls || -s $CANDIDATE/tls/$file ]] || refuse "The secret in tls.existingSecret has no $file. Add it first."
   done
 fi
-# The JVM options of a node may need its heap and volumes.
+# Leaves out the JVM options, because they may need a node's heap and volumes.
 env -u WALNUT_JAVA_OPTS -u JAVA_TOOL_OPTIONS WALNUT_NODE_ID=$NAME-0 WALNUT_PEERS=$WANTED WALNUT_HEAP=128m \
   WALNUT_TLS_ALLOW_PLAINTEXT=${PLAINTEXT:-} walnut server --config "$CANDIDATE/config/walnut.yaml" --print-config >/dev/null ||
   refuse "A node would not start with these values. Correct 'config' or 'extraEnv'."

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  * Resolves the name of a node without the caches of gRPC and the JVM. Each of them keeps an address for 30 s, but a restarted pod has a
  * new one, and a connection to the old one is not even refused. The fields belong to the channel's synchronization context.
  *
- * <p>The JVM's cache can be configured only for the whole process, and a DNS library would ignore the system's other sources of names.
- * That cache is case-sensitive, however, and host names are not. So lookups vary the case of the letters.
+ * <p>Lookups vary the case of the letters, because the JVM's cache is case-sensitive and host names are not. Configuring that cache would
+ * affect the whole process, and a DNS library would ignore the system's other sources of names.
  */
 final class UncachedResolver extends NameResolver {
     static final String SCHEME = "walnut-dns";
@@ -136,7 +136,7 @@ final class UncachedResolver extends NameResolver {
         listener = null;
     }
 
-    /** Serves targets like {@code walnut-dns:///host:port}. With the lowest priority, it never becomes the default of other channels. */
+    /** Serves targets like {@code walnut-dns:///host:port}. It has the lowest priority, so other channels keep their default. */
     static final class Provider extends NameResolverProvider {
         @Override
         public @Nullable NameResolver newNameResolver(URI target, Args channel) {

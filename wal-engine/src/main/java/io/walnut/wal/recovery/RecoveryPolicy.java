@@ -13,8 +13,8 @@ import java.util.OptionalLong;
  * @param copies directory with good copies of segments of this log, from a checkpoint or a backup. Damaged and lost records
  *     are restored from there if it has them. The directory is only read, and the caller closes it
  * @param listener receives the progress of a full verification, and may stop it
- * @param durableLsn the caller knows that all records below this LSN were durable; 0 if it knows nothing. Good frames after a bad one
- *     of these records are then not dropped as a torn write
+ * @param durableLsn LSN below which all records are known to have been durable, or 0. A bad frame below it that is followed by a good
+ *     one counts as corruption, not as a torn write
  */
 public record RecoveryPolicy(
         OnCorruption onCorruption,

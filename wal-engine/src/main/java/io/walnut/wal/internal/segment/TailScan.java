@@ -133,7 +133,7 @@ public record TailScan(FrameIndex index, long endLsn, long endPosition, long kno
      *
      * <p>A copy of a frame of this segment in a later payload proves as much as the frame itself.
      *
-     * @param wasDurable whether that is known already, so that any later frame counts
+     * @param wasDurable whether {@code lsn} is known to have been durable, in which case any later frame counts
      */
     public static Remainder scanRemainder(
             ByteBuffer bytes, int from, long lsn, @Nullable SegmentHeader header, boolean wasDurable) {
