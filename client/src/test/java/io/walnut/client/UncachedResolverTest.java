@@ -89,7 +89,7 @@ class UncachedResolverTest {
         String endpoint = NAME + ":" + port;
         ManagedChannel channel = Dialer.PLAINTEXT.open(endpoint);
         try (Transport transport = new Transport(any -> channel)) {
-            System.out.println("first " + InetAddress.getByName(NAME));
+            System.out.println("first " + InetAddress.getAllByName(NAME)[0]);
             System.out.println("reached "
                     + MemberDiscovery.status(transport, endpoint).join().getNodeId());
             server.shutdown().awaitTermination();
@@ -97,7 +97,7 @@ class UncachedResolverTest {
             Thread.sleep(500); // lookups at about the same time share their answer
 
             server = startAt("127.0.0.8", port);
-            System.out.println("cached " + InetAddress.getByName(NAME).getHostAddress());
+            System.out.println("cached " + InetAddress.getAllByName(NAME)[0].getHostAddress());
             System.out.println("reached "
                     + MemberDiscovery.status(transport, endpoint).join().getNodeId());
         } finally {
