@@ -66,11 +66,7 @@ class ChartOptionsTest {
         Path chart = chartWithoutHookAnnotations();
         JsonNode installed =
                 named(render(chart, ISSUER), "ConfigMap", "walnut-members").at("/data");
-        Shell.install(directory.resolve("bin/sleep"), "");
-        Shell.install(directory.resolve("bin/walnut"), """
-                echo '{"node":"walnut-0","error":"no answer"}'
-                printf '{"node":"walnut-%s","error":null}\\n' 1 2
-                """);
+        letTheFirstPodBeDown();
 
         for (String values : List.of("", "replicaCount: 5", "networkPolicy: {enabled: true}")) {
             assertThat(runHook(chart, values, installed).orThrow()).as(values).contains("walnut-2");
@@ -89,6 +85,42 @@ class ChartOptionsTest {
         assertThat(runHook(chart, "persistence: {size: 20Gi}", installed).err()).contains("edit their claims");
         assertThat(runHook(chart, "clusterId: other", installed).err()).contains("the members have stored");
         assertThat(runHook(chart, "clusterDomain: other", installed).err()).contains("the members have stored");
+    }
+
+    @Test
+    @Tag("full")
+    void theTemplateAndTheHookAcceptTheSameRisk() throws Exception {
+        Path chart = chartWithoutHookAnnotations();
+        JsonNode installed = named(render(chart, ISSUER), "ConfigMap", "walnut-members");
+        letTheFirstPodBeDown();
+        String ofTheHook =
+                runHook(chart, "heap: 1g", installed.at("/data")).err().strip().replaceAll("(?s).*acceptRisk=", "");
+
+        // Stands in for the upgrade of a cluster in which only the first pod is not ready.
+        String ready = "(`{'status':{'conditions':[{'type':'Ready','status':'True'}]}}` | fromYaml)";
+        Files.writeString(chart.resolve("templates/upgrade.yaml"), "{{ include `walnut.requireReadyPods` . }}");
+        Path template = chart.resolve("templates/_pods.tpl");
+        Files.writeString(
+                template,
+                Files.readString(template)
+                        .replace(
+                                "include \"walnut.installed\" (list . \"ConfigMap\" (print $name \"-members\"))",
+                                "`" + installed + "`")
+                        .replace(
+                                "lookup \"v1\" \"Pod\" $.Release.Namespace $pod",
+                                "ternary dict " + ready + " (eq . 0)"));
+
+        assertThatThrownBy(() -> render(chart, ISSUER + "heap: 1g"))
+                .hasMessageContainingAll("Not ready: walnut-0", "acceptRisk=" + ofTheHook);
+        assertThat(render(chart, ISSUER + "heap: 1g\nacceptRisk: " + ofTheHook)).isNotEmpty();
+    }
+
+    private void letTheFirstPodBeDown() throws IOException {
+        Shell.install(directory.resolve("bin/sleep"), "");
+        Shell.install(directory.resolve("bin/walnut"), """
+                echo '{"node":"walnut-0","error":"no answer"}'
+                printf '{"node":"walnut-%s","error":null}\\n' 1 2
+                """);
     }
 
     /** Runs the command of the job with the variables that Kubernetes would give it. */
