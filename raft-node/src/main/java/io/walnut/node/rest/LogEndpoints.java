@@ -42,12 +42,21 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
     RestResponse answer(CallContext call, RestRequest request, byte[] body) {
         try {
             return run(call, request, body);
-        } catch (ServiceException | ProblemException | IOException | RuntimeException e) {
+        } catch (ServiceException | ProblemException | RuntimeException e) {
             return ProblemException.of(e).response();
         }
     }
 
-    RestResponse run(CallContext call, RestRequest request, byte[] body)
+    /** Throws no {@link IOException}, which the port would take for a failure of the connection. */
+    RestResponse run(CallContext call, RestRequest request, byte[] body) throws ServiceException, ProblemException {
+        try {
+            return route(call, request, body);
+        } catch (IOException e) {
+            throw ProblemException.of(e);
+        }
+    }
+
+    private RestResponse route(CallContext call, RestRequest request, byte[] body)
             throws IOException, ServiceException, ProblemException {
         return switch (request.route()) {
             case APPEND -> append(call, request, body);
