@@ -84,7 +84,7 @@ final class SoakBench implements AutoCloseable {
         this.report = report;
         this.disk = Files.getFileStore(cluster.directory());
         this.probe = new NodeProbe(cluster, node);
-        this.fill = new SoakFill(cluster::client, plan);
+        this.fill = new SoakFill(cluster::client, plan.logs(), plan::logName, plan.recordBytes());
     }
 
     void run() throws IOException, InterruptedException {

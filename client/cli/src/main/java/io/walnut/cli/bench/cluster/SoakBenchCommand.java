@@ -34,7 +34,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         description = {
             "Start one node on this machine, fill it with appends of one record each, and measure how its heap, restarts,"
-                    + " snapshots and reads depend on the number of records. Then measure the cost of idle tails, and the disk space of single and mixed appends.",
+                    + " snapshots and reads depend on the number of records. Then measure the cost of idle tails, the disk space of single and mixed appends, and the throughput.",
             "Can take an hour. The node and its files are removed afterwards, also after Ctrl-C."
         })
 public final class SoakBenchCommand implements Callable<Integer> {
@@ -121,6 +121,14 @@ public final class SoakBenchCommand implements Callable<Integer> {
                     "Number of single appends with which the use of the disk is measured, or 0 to leave that out (default: ${DEFAULT-VALUE}).")
     int singles;
 
+    @Option(
+            names = "--saturate",
+            paramLabel = "SECONDS",
+            converter = UnitOptions.Seconds.class,
+            defaultValue = "15",
+            description = "How long to measure each throughput, or 0 to leave that out (default: ${DEFAULT-VALUE}).")
+    double saturate;
+
     @Option(names = "--json", paramLabel = "FILE", description = "Also write the results to this JSON file.")
     @Nullable
     Path json;
@@ -164,6 +172,9 @@ public final class SoakBenchCommand implements Callable<Integer> {
         });
         if (outcome == Outcome.DONE && singles > 0) {
             outcome = onNewNode(report, true, throwaway -> measureSpace(throwaway.cluster(), report));
+        }
+        if (outcome == Outcome.DONE && saturate > 0) {
+            outcome = onNewNode(report, false, throwaway -> measureThroughput(throwaway.cluster(), report));
         }
         if (outcome == Outcome.INTERRUPTED) {
             return ExitCode.FAILURE; // the signal decides the exit code
@@ -224,6 +235,13 @@ public final class SoakBenchCommand implements Callable<Integer> {
         }
     }
 
+    private void measureThroughput(LocalCluster cluster, SoakReport report) throws IOException, InterruptedException {
+        report.progress("measuring the throughput of a new node");
+        BenchFiles.requireSpace(directory, ThroughputBench.NEEDED_BYTES, "pass --saturate 0");
+        var bench = new ThroughputBench(cluster, Duration.ofMillis(Math.round(saturate * 1e3)));
+        report.addThroughput(bench.saturated(), bench.partitioned());
+    }
+
     private SoakPlan plan() {
         if (!heap.matches("[1-9]\\d{0,11}[kKmMgG]?")) {
             throw wrong("--heap is " + heap + "; expected a size such as 512m or 1g");
@@ -234,6 +252,9 @@ public final class SoakBenchCommand implements Callable<Integer> {
         requireRange("--tails", tails, 0, MAX_TAILS);
         if (Double.isNaN(window) || window < 0.1 || window > MAX_WINDOW_SECONDS) {
             throw wrong("--window is " + window + "; expected 0.1 to " + MAX_WINDOW_SECONDS + " seconds");
+        }
+        if (Double.isNaN(saturate) || saturate < 0 || saturate > MAX_WINDOW_SECONDS) {
+            throw wrong("--saturate is " + saturate + "; expected 0 to " + MAX_WINDOW_SECONDS + " seconds");
         }
         List<Long> counts = new ArrayList<>();
         for (String stop : stops) {

@@ -9,6 +9,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
 
 /**
@@ -24,14 +25,16 @@ final class SoakFill implements AutoCloseable {
 
     private static final int IN_FLIGHT = 4 * APPENDS_PER_TURN;
 
-    private final SoakPlan plan;
+    private final int logs;
+    private final IntFunction<String> logName;
     private final Record record;
     private final List<Writer> writers = new ArrayList<>();
     private final LongAdder acknowledged = new LongAdder();
 
-    SoakFill(Supplier<Walnut.Builder> client, SoakPlan plan) {
-        this.plan = plan;
-        byte[] value = new byte[plan.recordBytes()];
+    SoakFill(Supplier<Walnut.Builder> client, int logs, IntFunction<String> logName, int recordBytes) {
+        this.logs = logs;
+        this.logName = logName;
+        byte[] value = new byte[recordBytes];
         new Random(1).nextBytes(value);
         this.record = Record.of(value);
         for (int i = 0; i < CLIENTS; i++) {
@@ -78,7 +81,7 @@ final class SoakFill implements AutoCloseable {
         Writer(Walnut walnut, int number) {
             this.walnut = walnut;
             this.number = number;
-            this.log = number % plan.logs();
+            this.log = number % logs;
         }
 
         void append(long records, CompletableFuture<Void> done) {
@@ -94,8 +97,8 @@ final class SoakFill implements AutoCloseable {
         }
 
         private void takeTurn(int records, CompletableFuture<Void> done) throws InterruptedException {
-            String name = plan.logName(log);
-            log = log + CLIENTS < plan.logs() ? log + CLIENTS : number % plan.logs();
+            String name = logName.apply(log);
+            log = log + CLIENTS < logs ? log + CLIENTS : number % logs;
             free.acquire(records);
             for (int i = 0; i < records; i++) {
                 var _ = walnut.appendAsync(name, record).whenComplete((_, failure) -> {

@@ -48,6 +48,7 @@ final class SoakReport {
     private @Nullable Double emptyHeapMb;
     private @Nullable Map<String, Object> tails;
     private @Nullable Map<String, Double> space;
+    private @Nullable Map<String, Double> throughput;
 
     SoakReport(Machine machine, SoakPlan plan, Output output, PrintWriter out, PrintWriter err) {
         this.machine = machine;
@@ -131,6 +132,23 @@ final class SoakReport {
         out.flush();
     }
 
+    /** Adds the records per second. */
+    void addThroughput(double saturated, double partitioned) {
+        Map<String, Double> fields = new LinkedHashMap<>();
+        fields.put("saturated_records_per_s", saturated);
+        fields.put("partitioned_records_per_s", partitioned);
+        throughput = fields;
+        switch (output) {
+            case TABLE ->
+                out.printf(
+                        "%nSaturated appends to one log: %s records of 1 KiB a second.%nAppends of one record each to %s partitions: %s a second.%n",
+                        Figure.text(saturated), Figure.text(ThroughputBench.PARTITIONS), Figure.text(partitioned));
+            case JSONL -> out.println(Output.json(fields));
+            case JSON -> {}
+        }
+        out.flush();
+    }
+
     void progress(String text) {
         err.println("walnut: " + text);
         err.flush();
@@ -160,6 +178,7 @@ final class SoakReport {
         fields.put("stops", stops.stream().map(SoakReport::fields).toList());
         fields.put("idle_tails", tails);
         fields.put("space", space);
+        fields.put("throughput", throughput);
         fields.put("notes", notes);
         return Output.json(fields);
     }

@@ -55,15 +55,26 @@ class SoakBenchTest {
     void badInputIsRefusedBeforeAnythingStarts() {
         CommandLine walnut = walnut();
         Map.of(
-                        "--stops=1M,many", "--stops has 'many'",
-                        "--stops=0", "--stops has '0'",
-                        "--stops=1000001M", "--stops has '1000001M'",
-                        "--stops=2M,2000k", "expected ascending numbers",
-                        "--logs=0", "--logs is 0",
-                        "--record-size=1MiB", "--record-size is 1048576",
-                        "--tails=-1", "--tails is -1",
-                        "--window=0", "--window is 0.0",
-                        "--plot=soak.svg", "--plot is soak.svg")
+                        "--stops=1M,many",
+                        "--stops has 'many'",
+                        "--stops=0",
+                        "--stops has '0'",
+                        "--stops=1000001M",
+                        "--stops has '1000001M'",
+                        "--stops=2M,2000k",
+                        "expected ascending numbers",
+                        "--logs=0",
+                        "--logs is 0",
+                        "--record-size=1MiB",
+                        "--record-size is 1048576",
+                        "--tails=-1",
+                        "--tails is -1",
+                        "--window=0",
+                        "--window is 0.0",
+                        "--saturate=4000",
+                        "--saturate is 4000.0",
+                        "--plot=soak.svg",
+                        "--plot is soak.svg")
                 .forEach((option, message) -> {
                     assertThat(walnut.execute("bench", "soak", "--dir=" + directory, option))
                             .isEqualTo(ExitCode.USAGE);
@@ -92,6 +103,7 @@ class SoakBenchTest {
                         "--tails=300",
                         "--singles=" + (offline ? 0 : 2_000),
                         "--window=0.2",
+                        "--saturate=" + (offline ? 3 : 0),
                         "--dir=" + directory,
                         "--json=" + json,
                         "--plot=" + plot);
@@ -109,7 +121,12 @@ class SoakBenchTest {
             }
         }
         assertThat(result.at("/idle_tails/cpu_percent_with").asDouble()).isPositive();
-        if (!offline) {
+        if (offline) {
+            assertThat(result.at("/throughput/saturated_records_per_s").asDouble())
+                    .isPositive();
+            assertThat(result.at("/throughput/partitioned_records_per_s").asDouble())
+                    .isPositive();
+        } else {
             assertThat(result.at("/space/single_sealed_bytes").asDouble()).isBetween(100.0, 300.0);
             assertThat(result.at("/space/single_backup_bytes").asDouble()).isBetween(100.0, 300.0);
             assertThat(result.at("/space/disk_per_live").asDouble()).isBetween(1.0, 2.0);
