@@ -248,6 +248,10 @@ final class KeyCompaction {
                 .isPresent()) {
             throw new IOException("another leader has compacted it meanwhile; compact it again");
         }
+        boolean stateChecksLag = pages.index().version() >= StateVersion.LAG_CHECKS;
+        if (!stateChecksLag && pages.index().policy(logId).minCompactionLagMs() > policy.minCompactionLagMs()) {
+            throw new IOException("its compaction lag was raised meanwhile; compact it again");
+        }
         if (pages.index().version() >= StateVersion.DELETE_HOLDS) {
             stored = holds();
             unstored.remove(logId);
@@ -255,7 +259,10 @@ final class KeyCompaction {
             unstored.put(logId, holds());
         }
         apply.accept(new Command.Compact(
-                logId, policy.keepDeletesMs(), before.withRemoved(dead.build()).withHolds(stored)));
+                logId,
+                policy.keepDeletesMs(),
+                stateChecksLag ? policy.minCompactionLagMs() : Command.Compact.ANY_LAG,
+                before.withRemoved(dead.build()).withHolds(stored)));
         dead = new OffsetRanges.Builder();
     }
 }

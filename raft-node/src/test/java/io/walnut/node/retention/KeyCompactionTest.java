@@ -485,4 +485,25 @@ class KeyCompactionTest {
         assertThat(log.compactAfter(0)).containsExactly(1L);
         assertThat(log.compactAfter(1)).isEmpty();
     }
+
+    @ParameterizedTest
+    @ValueSource(ints = {3, 4})
+    void aCompactionRemovesNothingMoreOnceTheLagHasBeenRaised(int version) throws IOException {
+        Log log = new Log("log", version);
+        log.append(List.of(keyed(1), keyed(1), keyed(2), keyed(2)), 0);
+        var compaction = new KeyCompaction(
+                log.pages,
+                command -> {
+                    log.apply(command);
+                    log.apply(
+                            new Command.Configure(0, "log", 1, false, Map.of(Setting.MIN_COMPACTION_LAG_MS, 60_000L)));
+                },
+                new KeyCompaction.Bounds(1 << 20, 1, directory),
+                1,
+                () -> Instant.ofEpochMilli(log.now),
+                log.unstored);
+
+        assertThatThrownBy(() -> compaction.run(false)).hasMessageContaining("meanwhile; compact it again");
+        assertThat(log.read(0, 1_000, null)).containsExactly(1L, 2L, 3L);
+    }
 }

@@ -46,6 +46,9 @@ public final class StateVersion {
     /** A compaction records how long readers may still need the deletes that it has passed. */
     public static final int DELETE_HOLDS = 4;
 
+    /** A compaction is rejected if the compaction lag has been raised since it began. */
+    public static final int LAG_CHECKS = 4;
+
     /** The attributes of a topic have more than Kafka's settings. Release 0.3.0 would refuse to alter such a topic. */
     public static final int TOPIC_DECLARATIONS = 4;
 

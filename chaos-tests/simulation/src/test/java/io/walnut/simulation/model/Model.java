@@ -230,6 +230,9 @@ public final class Model {
     }
 
     private void configure(ModelLog log, Map<Setting, Long> changes) {
+        if (changes.getOrDefault(Setting.MIN_COMPACTION_LAG_MS, 0L) > log.setting(Setting.MIN_COMPACTION_LAG_MS)) {
+            log.lagRaisedMs = nowMs;
+        }
         log.settings.putAll(changes);
         log.alteredIndex = index;
     }

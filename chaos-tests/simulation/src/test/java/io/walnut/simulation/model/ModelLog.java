@@ -28,6 +28,8 @@ public final class ModelLog {
     /** The last entry that changed the settings. */
     public long alteredIndex;
 
+    long lagRaisedMs = Long.MIN_VALUE;
+
     /** Whether it is deleted, but must stay in backups for {@code tier.delete-delay}. */
     public boolean hidden;
 

@@ -29,7 +29,7 @@ record RemovalRules(Model model) {
                                                 command instanceof Command.Retain retain
                                                         ? retain.timestampMs()
                                                         : model.nowMs)
-                                        : command instanceof Command.Compact && mayCompact(record)),
+                                        : command instanceof Command.Compact compact && mayCompact(record, compact)),
                         "each removal has a reason",
                         () -> record + " is gone; the settings are " + log.settings);
                 gone.add(record);
@@ -86,9 +86,14 @@ record RemovalRules(Model model) {
         return limit > 0 && value > limit;
     }
 
-    private boolean mayCompact(ModelRecord record) {
+    private boolean mayCompact(ModelRecord record, Command.Compact compact) {
         ModelLog log = record.log;
-        long lagEndMs = record.appendedMs + log.setting(Setting.MIN_COMPACTION_LAG_MS);
+        long beganMs = compact.compaction().timestampMs() - model.clockSlackMs;
+        // An older state cannot reject a command that was on its way when the lag was raised.
+        boolean overtaken = compact.lagMs() == Command.Compact.ANY_LAG
+                && beganMs <= log.lagRaisedMs
+                && (model.version() < StateVersion.LAG_CHECKS || beganMs <= model.upgradedMs);
+        long lagEndMs = record.appendedMs + (overtaken ? 0 : log.setting(Setting.MIN_COMPACTION_LAG_MS));
         return log.isCompacted()
                 && model.mayHaveReached(lagEndMs)
                 && (isSuperseded(record)

@@ -324,8 +324,16 @@ public sealed interface Command {
      * Removes records from a log that is compacted by key. The creator of the command has read and chosen them.
      *
      * @param keepDeletesMs the setting by which it has chosen; the command is rejected if that has changed since
+     * @param lagMs the compaction lag by which it has chosen; the command is rejected if that has been raised since
      */
-    record Compact(long logId, long keepDeletesMs, Compaction compaction) implements Command {}
+    record Compact(long logId, long keepDeletesMs, long lagMs, Compaction compaction) implements Command {
+        /** For a state whose version cannot check the lag. */
+        public static final long ANY_LAG = Long.MAX_VALUE;
+
+        public Compact(long logId, long keepDeletesMs, Compaction compaction) {
+            this(logId, keepDeletesMs, ANY_LAG, compaction);
+        }
+    }
 
     /**
      * Sets the time of the logs back after a clock was ahead. Records with a later time count as appended at this one. Has no
@@ -479,6 +487,7 @@ public sealed interface Command {
             case Append append when AppendItem.needFlags(append.items()) -> 3;
             case Transaction transaction when AppendItem.needFlags(transaction.items()) -> 3;
             case Compact compact when !compact.compaction().holds().isEmpty() -> StateVersion.DELETE_HOLDS;
+            case Compact compact when compact.lagMs() != Compact.ANY_LAG -> StateVersion.LAG_CHECKS;
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
             case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
             case Rewind _, Retain _, ForgetProducers _ -> 3;

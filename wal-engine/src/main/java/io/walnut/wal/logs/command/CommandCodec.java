@@ -338,7 +338,8 @@ final class CommandCodec {
         OffsetRanges removed = compaction.removed();
         List<DeleteHolds.Hold> holds = compaction.holds().list();
         int bytes = 8 + 8 + 4 + 16 * removed.size() + 3 * 8;
-        ByteBuffer target = (holds.isEmpty() ? allocate(17, bytes) : allocate(47, bytes + 1 + 3 * 8 * holds.size()))
+        boolean extended = !holds.isEmpty() || compact.lagMs() != Compact.ANY_LAG;
+        ByteBuffer target = (extended ? allocate(47, bytes + 1 + 3 * 8 * holds.size() + 8) : allocate(17, bytes))
                 .putLong(compact.logId())
                 .putLong(compact.keepDeletesMs())
                 .putInt(removed.size());
@@ -348,10 +349,11 @@ final class CommandCodec {
         target.putLong(compaction.cleanOffset())
                 .putLong(compaction.timestampMs())
                 .putLong(compaction.expiresMs());
-        if (!holds.isEmpty()) {
+        if (extended) {
             target.put((byte) holds.size());
             holds.forEach(hold ->
                     target.putLong(hold.fromOffset()).putLong(hold.toOffset()).putLong(hold.untilMs()));
+            target.putLong(compact.lagMs());
         }
         return target.flip();
     }

@@ -117,11 +117,16 @@ final class CommandDecoder {
             case 16 -> new Expire(first, ids(bytes));
             case 17 ->
                 new Compact(first, bytes.i64(), new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64()));
-            case 47 ->
-                new Compact(
-                        first,
-                        bytes.i64(),
-                        new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64(), holds(bytes)));
+            case 47 -> {
+                long keepDeletesMs = bytes.i64();
+                var compaction = new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64(), holds(bytes));
+                long lagMs = bytes.i64();
+                if (lagMs == Compact.ANY_LAG && compaction.holds().isEmpty()) {
+                    throw new MalformedException(
+                            "compact command: kind 47 with neither holds nor a lag, expected kind 17");
+                }
+                yield new Compact(first, keepDeletesMs, lagMs, compaction);
+            }
             case 18 -> new ResolveProducer(first, producerId(bytes), bytes.i32(), bytes.i64());
             case 19 -> {
                 if (first < 0) {
@@ -268,8 +273,8 @@ final class CommandDecoder {
 
     private static DeleteHolds holds(Bytes bytes) throws MalformedException {
         int count = bytes.u8();
-        if (count < 1 || count > DeleteHolds.MAX) {
-            throw new MalformedException("compact command: " + count + " holds, expected 1 to " + DeleteHolds.MAX);
+        if (count > DeleteHolds.MAX) {
+            throw new MalformedException("compact command: " + count + " holds, expected at most " + DeleteHolds.MAX);
         }
         DeleteHolds holds = DeleteHolds.NONE;
         for (int i = 0; i < count; i++) {

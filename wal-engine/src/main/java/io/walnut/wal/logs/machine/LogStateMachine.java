@@ -436,7 +436,9 @@ public final class LogStateMachine implements LogSeries.Logs {
         if (log == null) {
             return rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
         }
-        if (!log.policy().compactByKey() || log.policy().keepDeletesMs() != compact.keepDeletesMs()) {
+        if (!log.policy().compactByKey()
+                || log.policy().keepDeletesMs() != compact.keepDeletesMs()
+                || log.policy().minCompactionLagMs() > compact.lagMs()) {
             return rejected(Reason.MALFORMED, "log '" + log.name() + "' was altered meanwhile; compact it again");
         }
         afterRemoval(log, log.compact(compact.compaction(), this::dropped));

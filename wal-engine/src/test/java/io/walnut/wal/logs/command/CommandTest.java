@@ -110,6 +110,7 @@ public class CommandTest {
             new Command.Retain(5, List.of(new Command.Retain.Due(300, 7, 4, 9))),
             new Command.Compact(
                     300, 7, Compaction.NONE.withHolds(DeleteHolds.NONE.with(new DeleteHolds.Hold(1, 4, 9)))),
+            new Command.Compact(300, 7, 8, Compaction.NONE),
             new Command.Compact(
                     300, 7, new Compaction(new OffsetRanges.Builder().add(1, 3).build(), 4, 5, 6)),
             new Command.Transaction(6, APPEND.items(), List.of(new Command.CursorMove(300, "reader", 76, 77, 5))),

@@ -183,6 +183,7 @@ class LogStateMachineModelTest {
         return new Command.Compact(
                 model.id(name),
                 0,
+                end % 3 == 1 ? 200_000 : Command.Compact.ANY_LAG,
                 new Compaction(
                         ranges.build(),
                         end,

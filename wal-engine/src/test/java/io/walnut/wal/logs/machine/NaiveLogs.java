@@ -222,8 +222,8 @@ final class NaiveLogs {
                         due(timestampMs),
                         due.stream().map(Command.Retain.Due::logId).toList());
             case Command.Compact compact when version < compact.stateVersion() -> rejected(Reason.MALFORMED, null, 0);
-            case Command.Compact(long id, long keepDeletesMs, Compaction compaction) ->
-                compact(byId(id), keepDeletesMs, compaction.removed());
+            case Command.Compact(long id, long keepDeletesMs, long lagMs, Compaction compaction) ->
+                compact(byId(id), keepDeletesMs, lagMs, compaction.removed());
             case Command.OpenProducer(long id, long producer, int epoch, boolean remove) ->
                 open(id, producer, epoch, remove);
             case Command.ResolveProducer(long id, long producer, int epoch, long beganAt) ->
@@ -299,8 +299,11 @@ final class NaiveLogs {
         return policy.compactByKey() && policy.keepLocalMs() + policy.keepLocalBytes() > 0;
     }
 
-    private static Result compact(@Nullable Log log, long keepDeletesMs, OffsetRanges ranges) {
-        if (log == null || !log.policy.compactByKey() || log.policy.keepDeletesMs() != keepDeletesMs) {
+    private static Result compact(@Nullable Log log, long keepDeletesMs, long lagMs, OffsetRanges ranges) {
+        if (log == null
+                || !log.policy.compactByKey()
+                || log.policy.keepDeletesMs() != keepDeletesMs
+                || lagMs < log.policy.minCompactionLagMs()) {
             return rejected(log == null ? Reason.LOG_NOT_FOUND : Reason.MALFORMED, null, 0);
         }
         for (int i = 0; i < ranges.size(); i++) {
