@@ -46,11 +46,13 @@ final class PackChunk {
         long sum = 0;
         long stored = 0;
         int dirty = 0;
+        boolean whole = true;
         long latest = Long.MIN_VALUE;
         long earliest = Long.MAX_VALUE;
         for (int i = 0; i < bytes.length; i++) {
             int dead = deadBytes.length == 0 ? 0 : deadBytes[i];
             stored += bytes[i];
+            whole &= dead == 0;
             if (dead > 0) {
                 dirty++;
                 latest = Math.max(latest, sinceMs[i] == NOT_SWEPT ? Long.MAX_VALUE : sinceMs[i]);
@@ -62,7 +64,7 @@ final class PackChunk {
                 sum += bytes[i];
             }
         }
-        boolean whole = Arrays.equals(deadBytes, new int[deadBytes.length]);
+
         this.first = first;
         this.history = history;
         this.distances = distances;
@@ -154,9 +156,12 @@ final class PackChunk {
     /** A pack that becomes unused loses its time. */
     PackChunk plusLiveBytes(int at, long more) {
         int[] dead = Arrays.copyOf(deadBytes, size());
-        long[] times = copyOfTimes(size());
         dead[at] -= (int) more;
-        times[at] = dead[at] == bytes[at] ? NOT_SWEPT : times[at];
+        long[] times = sinceMs;
+        if (times.length == 0 || dead[at] == bytes[at]) {
+            times = copyOfTimes(size());
+            times[at] = NOT_SWEPT;
+        }
         return new PackChunk(first, history, distances, bytes, checksums, dead, times);
     }
 
@@ -187,6 +192,11 @@ final class PackChunk {
     /** Returns what a sweep leaves of a chunk that {@link #needsSweep}. That may be no pack, and keeps {@link #first}. */
     PackChunk swept(long nowMs, long delayMs) {
         int size = size() - (int) expired(nowMs, delayMs).count();
+        if (size == size()) {
+            long[] times = new long[size];
+            Arrays.setAll(times, at -> sweptSinceMs(at, nowMs));
+            return new PackChunk(first, history, distances, bytes, checksums, deadBytes, times);
+        }
         char[] keptDistances = new char[size];
         int[] keptBytes = new int[size];
         int[] keptChecksums = new int[size];
@@ -198,12 +208,14 @@ final class PackChunk {
                 keptBytes[to] = bytes[from];
                 keptChecksums[to] = checksums[from];
                 dead[to] = deadBytes[from];
-                times[to++] = hasDeadBytes(from) && (sinceMs[from] == NOT_SWEPT || sinceMs[from] > nowMs)
-                        ? nowMs
-                        : sinceMs[from];
+                times[to++] = sweptSinceMs(from, nowMs);
             }
         }
         return new PackChunk(first, history, keptDistances, keptBytes, keptChecksums, dead, times);
+    }
+
+    private long sweptSinceMs(int at, long nowMs) {
+        return hasDeadBytes(at) && (sinceMs[at] == NOT_SWEPT || sinceMs[at] > nowMs) ? nowMs : sinceMs[at];
     }
 
     long heapBytes() {
