@@ -114,6 +114,10 @@ final class LineageWriter {
                 : random.nextLong(1L << 62);
         lastId = Lineage.runOf(new PackId(round.term(), number));
         store.putEmpty(Lineage.folder(round.history()) + Lineage.linkName(lastId, linkedTo));
+        if (!read(round).hasLink(lastId)) { // without its link, a run makes all earlier marks look like those of a copy
+            throw new IOException("the store has confirmed " + Lineage.folder(round.history())
+                    + Lineage.linkName(lastId, linkedTo) + ", but does not list it");
+        }
     }
 
     /** Reads the lineage from the store, and raises or ends the alarm about the marks of a copy. */

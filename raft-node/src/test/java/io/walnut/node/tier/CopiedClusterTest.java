@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Collections;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
@@ -119,6 +120,23 @@ class CopiedClusterTest {
         }
         assertThat(source.objects).hasSize(1);
         source.assertReadable();
+    }
+
+    @Test
+    void linkThatTheStoreConfirmsButLosesIsNoSignOfACopy() {
+        Set<String> stored = Set.copyOf(source.lineage.keySet());
+        TierSimulation.Leader next = source.elect();
+        next.store.hook = point -> {
+            if (point.equals("after put") && source.lineage.keySet().retainAll(stored)) {
+                next.store.hook = _ -> {};
+            }
+        };
+        archive(source, next);
+        source.apply(new Command.Delete("a", 0));
+
+        next.settle();
+        assertThat(next.problems.sharing()).isEmpty();
+        assertThat(source.objects).isEmpty();
     }
 
     @Test
