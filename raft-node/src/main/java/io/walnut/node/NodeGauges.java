@@ -54,7 +54,7 @@ final class NodeGauges {
     private static void raft(NodeMetrics metrics, RaftGroupNode group, GroupMetrics groupMetrics) {
         metrics.gauge(Metric.WALNUT_HAS_LEADER, () -> group.leader().isPresent() ? 1 : 0);
         metrics.gauge(Metric.WALNUT_IS_LEADER, () -> group.status().role() == RaftStatus.Role.LEADER ? 1 : 0);
-        metrics.gauge(Metric.WALNUT_RAFT_TERM, () -> group.status().term());
+        metrics.gauge(Metric.WALNUT_RAFT_TERM, group::term);
         metrics.gauge(Metric.WALNUT_RAFT_COMMIT_INDEX, () -> group.status().commitIndex());
         metrics.gauge(Metric.WALNUT_RAFT_APPLIED_INDEX, group.reads()::appliedIndex);
         groupMetrics.onNewLeader((term, leader) -> {

@@ -212,6 +212,11 @@ public final class RaftGroupNode implements AutoCloseable {
         return division.getInfo().isLeaderReady();
     }
 
+    /** Cheap enough for each append, unlike {@link #status}. */
+    public long term() {
+        return division.getInfo().getCurrentTerm();
+    }
+
     /** Returns the voters and learners that this node knows. Cheap. */
     public List<Member> members() {
         return membership.members();

@@ -74,7 +74,7 @@ public record RatisMember(RaftGroupNode group, Environment environment) implemen
 
     @Override
     public long term() {
-        return group.status().term();
+        return group.term();
     }
 
     @Override
