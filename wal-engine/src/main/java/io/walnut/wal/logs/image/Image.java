@@ -26,7 +26,6 @@ import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.PackTable;
 import io.walnut.wal.logs.state.ProducerCodec;
-import java.io.BufferedOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -155,7 +154,7 @@ public final class Image {
         int version = header.version() + 1;
         CRC32C crc = new CRC32C();
         DataOutputStream out =
-                new DataOutputStream(new BufferedOutputStream(new CheckedOutputStream(target, crc), BUFFER_BYTES));
+                new DataOutputStream(new UnsynchronizedBuffer(new CheckedOutputStream(target, crc), BUFFER_BYTES));
         out.write(MAGIC);
         out.writeByte(version);
         out.writeLong(header.nextLogId());
@@ -200,7 +199,7 @@ public final class Image {
 
     /** Writes the content of a layer, which is only the entries. Its file has the checksums. */
     static void writeLayer(OutputStream target, Entries entries) throws IOException {
-        var out = new DataOutputStream(new BufferedOutputStream(target, BUFFER_BYTES));
+        var out = new DataOutputStream(new UnsynchronizedBuffer(target, BUFFER_BYTES));
         write(out, entries, LAYER_VERSION);
         out.flush();
     }
