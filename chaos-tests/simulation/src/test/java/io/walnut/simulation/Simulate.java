@@ -6,12 +6,10 @@ import io.walnut.node.raft.repair.RepairWorld;
 import io.walnut.node.simulation.Simulation;
 import io.walnut.simulation.model.Coverage;
 import java.time.Duration;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.LongStream;
-import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
 
 /** The program behind {@code .ci/simulate}. It prints one shrunk trace for each rule that is broken. */
@@ -47,12 +45,14 @@ public final class Simulate {
         boolean passed = repairMinutes == 0 || run("repair", repair, first, repairMinutes);
         if (minutes > repairMinutes) {
             passed &= run("product", product, first, minutes - repairMinutes);
-            List<String> missing = Stream.concat(coverage.pairs(false).stream(), coverage.missingCommands().stream())
-                    .toList();
-            System.out.println(
-                    coverage.pairs(true).size() + " pairs of features met in one log; not covered: " + missing);
-            passed &= missing.isEmpty() || minutes < MINUTES_FOR_COVERAGE;
+
+            System.out.println(coverage.pairs(true).size() + " pairs of features met in one log; missing pairs: "
+                    + coverage.pairs(false) + "; missing commands: " + coverage.missingCommands());
+            passed &= (coverage.pairs(false).isEmpty()
+                            && coverage.missingCommands().isEmpty())
+                    || minutes < MINUTES_FOR_COVERAGE;
         }
+        System.out.println(passed ? "Passed." : "Failed.");
         System.exit(passed ? 0 : 1);
     }
 
