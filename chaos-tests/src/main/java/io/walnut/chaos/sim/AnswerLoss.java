@@ -5,6 +5,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.state.CursorState;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -14,7 +15,15 @@ import org.jspecify.annotations.Nullable;
  * the change at the leader: after the commit, and before any protocol can answer. Thread-safe.
  */
 final class AnswerLoss {
-    final CompletableFuture<Void> happened = new CompletableFuture<>();
+    final CompletableFuture<Void> happened = new CompletableFuture<>() {
+        // A client may ask while the connections of the others are still being broken.
+        @Override
+        public boolean isDone() {
+            synchronized (AnswerLoss.this) {
+                return super.isDone();
+            }
+        }
+    };
 
     private final Pattern names;
     private final @Nullable String cursor;
@@ -34,6 +43,10 @@ final class AnswerLoss {
             disconnect.run();
             happened.complete(null);
         }
+    }
+
+    boolean awaitsTheSameAs(AnswerLoss other) {
+        return names.pattern().equals(other.names.pattern()) && Objects.equals(cursor, other.cursor);
     }
 
     private long progress(LogView logs, LogInfo log) {

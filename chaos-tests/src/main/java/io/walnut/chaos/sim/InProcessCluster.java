@@ -264,6 +264,10 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
 
     void add(AnswerLoss loss) {
         answerLosses.removeIf(earlier -> earlier.happened.isDone());
+        if (answerLosses.stream().anyMatch(loss::awaitsTheSameAs)) {
+            throw new IllegalStateException(
+                    "an earlier call of loseNextAnswer still waits for this answer; wait for its future, or cancel it");
+        }
         answerLosses.add(loss);
     }
 

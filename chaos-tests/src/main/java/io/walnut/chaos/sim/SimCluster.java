@@ -26,6 +26,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.ServiceLoader;
 import java.util.concurrent.Future;
@@ -58,6 +59,10 @@ public final class SimCluster implements AutoCloseable {
     private final InProcessCluster cluster;
     private final Map<String, Map<Link, Trouble>> troubles = new HashMap<>();
     private final List<Walnut> clients = new ArrayList<>();
+    private volatile boolean closed;
+
+    /** Whether the clocks were moved while there was no majority. */
+    private boolean timeIsPending;
 
     private SimCluster(long seed, Path directory, InProcessCluster cluster) {
         this.seed = seed;
@@ -164,6 +169,12 @@ public final class SimCluster implements AutoCloseable {
                         () -> new IllegalStateException("the cluster has opened no REST ports; do not set rest.port"));
     }
 
+    private void requireOpen() {
+        if (closed) {
+            throw new IllegalStateException("the cluster is closed; start a new one");
+        }
+    }
+
     private Node node(String id) {
         return cluster.nodes().stream()
                 .filter(node -> node.id().equals(id))
@@ -173,6 +184,7 @@ public final class SimCluster implements AutoCloseable {
 
     /** Returns a new client. It is closed with the cluster at the latest. */
     public synchronized Walnut client() {
+        requireOpen();
         Walnut client = Walnut.connect(endpoints());
         clients.add(client);
         return client;
@@ -184,6 +196,7 @@ public final class SimCluster implements AutoCloseable {
      * @throws IllegalStateException if there is none within a minute
      */
     public String leader() {
+        requireOpen();
         return await("no leader", () -> Leader.of(cluster).filter(cluster::runs))
                 .id();
     }
@@ -237,6 +250,7 @@ public final class SimCluster implements AutoCloseable {
     }
 
     private synchronized void add(String cause, List<Link> links, Trouble trouble) {
+        requireOpen();
         Map<Link, Trouble> all = new HashMap<>(troubles.getOrDefault(cause, Map.of()));
         links.forEach(link -> all.put(link, trouble));
         cluster.set(cause, all);
@@ -272,6 +286,7 @@ public final class SimCluster implements AutoCloseable {
 
     /** Starts a node with the data that it had, and returns before it is ready. Does nothing if the node runs. */
     public synchronized void start(String node) {
+        requireOpen();
         try {
             cluster.start(node(node));
         } catch (IOException e) {
@@ -280,13 +295,14 @@ public final class SimCluster implements AutoCloseable {
     }
 
     /**
-     * Waits until all nodes are ready to serve.
+     * Waits until all nodes are ready to serve, and skipped time has taken effect.
      *
      * @throws IllegalStateException if a node does not run, or is not ready within a minute
      */
     public void awaitReady() {
         try {
             cluster.awaitReady(TIMEOUT);
+            applyPendingTime();
         } catch (IOException e) {
             throw new IllegalStateException("seed " + seed + ": " + e.getMessage(), e);
         } catch (InterruptedException e) {
@@ -300,7 +316,7 @@ public final class SimCluster implements AutoCloseable {
      * the connections of all clients break, in every protocol. Clients can connect again at once.
      *
      * @param log the name of a log, a partitioned log or a Kafka topic, which need not exist yet
-     * @return completes when the answer is lost
+     * @return completes when the answer is lost; cancel it to withdraw the fault
      */
     public Future<Void> loseNextAnswer(String log) {
         return loseAnswer(log, null);
@@ -312,6 +328,16 @@ public final class SimCluster implements AutoCloseable {
     }
 
     private Future<Void> loseAnswer(String log, @Nullable String cursor) {
+        requireOpen();
+        Objects.requireNonNull(log, "log");
+        if (cursor != null && cursor.startsWith("kafka/")) {
+            throw new IllegalArgumentException("the cursor '" + cursor
+                    + "' belongs to a Kafka group, whose answers cannot be lost; use cut or crash");
+        }
+        if (!hasMajority()) {
+            throw new IllegalStateException(
+                    "loseNextAnswer needs a leader; start a majority of the nodes, and heal their links");
+        }
         AnswerLoss loss =
                 new AnswerLoss(await("no leader", this::majority).leader.logs(), log, cursor);
         cluster.add(loss);
@@ -329,9 +355,16 @@ public final class SimCluster implements AutoCloseable {
         leaderFirst().forEach(this::freeDisk);
     }
 
-    /** Makes a node find no free space, even after a restart. A leader soon hands over if a majority has space. */
+    /** Makes a node find no free space, even after a restart. If a majority has space, one of those nodes leads on return. */
     public void fillDisk(String node) {
         setDiskFull(node, true);
+        runLeaderJobs(
+                "the leader has not handed over",
+                majority -> majority.leader.storageFull().isEmpty()
+                        || majority.members.values().stream()
+                                        .filter(member -> member.storageFull().isEmpty())
+                                        .count()
+                                <= nodes().size() / 2);
     }
 
     /** Undoes {@link #fillDisk}. */
@@ -346,6 +379,7 @@ public final class SimCluster implements AutoCloseable {
     }
 
     private synchronized void setDiskFull(String node, boolean full) {
+        requireOpen();
         InProcessNode member = member(node);
         member.machine.diskFull = full;
         awaitTrue(
@@ -368,13 +402,23 @@ public final class SimCluster implements AutoCloseable {
     /**
      * Moves the clocks of all nodes forward, without an election or an alarm. On return, retention, times to live, leases, idempotency
      * windows, the expiry of producers and the timeouts of transactions have taken effect on the leader and the nodes that it reaches.
-     * If stopped nodes or cut links leave no majority, this only moves the clocks.
+     * If stopped nodes or cut links leave no majority, this only moves the clocks, and {@link #awaitReady} waits for the effects.
      */
     public synchronized void advanceTime(Duration time) {
+        requireOpen();
         if (time.isNegative()) {
             throw new IllegalArgumentException("time can only advance, but the duration is " + time);
         }
         cluster.skip(time);
+        timeIsPending = true;
+        applyPendingTime();
+    }
+
+    private synchronized void applyPendingTime() {
+        if (!timeIsPending || !hasMajority()) {
+            return;
+        }
+        timeIsPending = false;
         long nowMs = cluster.now().toEpochMilli();
         runLeaderJobs(
                 "the nodes have not agreed on the new time",
@@ -396,13 +440,17 @@ public final class SimCluster implements AutoCloseable {
                 .max(Comparator.comparingLong(majority -> majority.leader.term()));
     }
 
+    private boolean hasMajority() {
+        return nodes().stream().anyMatch(this::reachesMajority);
+    }
+
     private boolean reachesMajority(String node) {
         return cluster.reachedBy(node).size() > nodes().size() / 2;
     }
 
     /** Waits for a condition, and then runs the leader's periodic jobs, so that a test need not wait for their turn. */
     private void runLeaderJobs(String problem, Predicate<Majority> condition) {
-        if (nodes().stream().anyMatch(this::reachesMajority)) {
+        if (hasMajority()) {
             awaitTrue(
                     problem,
                     () -> majority().filter(condition).map(this::runJobs).orElse(false));
@@ -461,6 +509,10 @@ public final class SimCluster implements AutoCloseable {
     /** Closes the clients and nodes, and deletes their data. */
     @Override
     public synchronized void close() {
+        if (closed) {
+            return;
+        }
+        closed = true;
         clients.forEach(Walnut::close);
         try {
             cluster.close();

@@ -191,7 +191,7 @@ class RecoveryFaultsTest {
         try {
             cluster.fillDisk(first);
             assertThat(walnut.status(cluster.endpoint(first)).storageFull()).isTrue();
-            await(() -> !cluster.leader().equals(first));
+            assertThat(cluster.leader()).isNotEqualTo(first);
             walnut.append("full", RECORD);
 
             cluster.followers().forEach(cluster::fillDisk);
@@ -276,5 +276,40 @@ class RecoveryFaultsTest {
             assertThatThrownBy(plain::kafkaBootstrapServers).hasMessageContaining("do not set kafka.port");
             assertThatThrownBy(() -> plain.restUri("n1")).hasMessageContaining("do not set rest.port");
         }
+    }
+
+    @Test
+    void aLostAnswerIsReportedByTheTimeTheClientFails() {
+        walnut.createLog("reported");
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            for (int i = 0; i < 30; i++) {
+                Future<Void> lost = cluster.loseNextAnswer("reported");
+                assertThatThrownBy(() -> cluster.loseNextAnswer("reported")).hasMessageContaining("still waits");
+                assertThatThrownBy(() -> http.send(appendAt("n1", "reported"), BodyHandlers.ofString()))
+                        .isInstanceOf(IOException.class);
+                assertThat(lost.isDone()).isTrue();
+            }
+        }
+    }
+
+    @Test
+    void timeThatPassesWhileAllNodesAreDownHasTakenEffectWhenTheyAreReady() {
+        walnut.createLog("down", LogSettings.KEEP_ALL.withMaxAge(Duration.ofHours(12)));
+        walnut.append("down", RECORD);
+        cluster.nodes().forEach(cluster::crash);
+        assertThatThrownBy(() -> cluster.loseNextAnswer("down")).hasMessageContaining("needs a leader");
+        cluster.advanceTime(DAY);
+        heal();
+
+        assertThat(walnut.describe("down").startOffset()).isOne();
+    }
+
+    @Test
+    void aClosedClusterStaysClosed() {
+        SimCluster other = SimCluster.start(1, 1);
+        other.close();
+        other.close();
+
+        assertThatThrownBy(() -> other.start("n1")).hasMessageContaining("is closed");
     }
 }
