@@ -128,9 +128,16 @@ public final class OlderVolumes implements Activity {
     public void heal() {
         if (copyHasRun) {
             scene.scheduler.jump(Duration.ofMinutes(1)); // the store may still carry out requests of the copy
-            scene.scheduler.runFor(Duration.ofSeconds(3));
-            claimArchive();
-            scene.scheduler.runFor(Duration.ofSeconds(1));
+            for (int attempt = 0; attempt < 3; attempt++) {
+                scene.scheduler.runFor(Duration.ofSeconds(3));
+                long term = source.entry(source.commitIndex()).term();
+                claimArchive();
+                scene.scheduler.runFor(Duration.ofSeconds(1));
+                if (source.leader().isPresent()
+                        && source.entry(source.commitIndex()).term() == term) {
+                    return; // otherwise the command would still show the alarm, and the operator would repeat it
+                }
+            }
         }
     }
 }
