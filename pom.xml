@@ -898,6 +898,7 @@
         <quietTests>false</quietTests>
         <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
         <excludedTestTags>none</excludedTestTags>
+        <testRunTimeoutSeconds>14400</testRunTimeoutSeconds>
       </properties>
     </profile>
     <profile>
