@@ -289,10 +289,11 @@ final class AdminCalls {
                 caller.callAt(ClusterServiceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance(), node));
     }
 
-    Optional<StoredRecord> get(String log, byte[] key, ReadOptions options) {
+    Optional<TopicRecord> get(String log, boolean partitionsFirst, byte[] key, ReadOptions options) {
         boolean linearizable = options.endpoint().isEmpty() && options.freshness.equals(Freshness.getDefaultInstance());
         GetRequest request = GetRequest.newBuilder()
                 .setLog(LogNames.check(log))
+                .setPartitionsFirst(partitionsFirst)
                 .setKey(ByteString.copyFrom(key))
                 .setFreshness(options.freshness)
                 .setConsistency(
@@ -303,8 +304,11 @@ final class AdminCalls {
         GetResponse answer = options.endpoint()
                 .map(node -> caller.callAt(LogServiceGrpc.getGetMethod(), request, node))
                 .orElseGet(() -> caller.call(LogServiceGrpc.getGetMethod(), request));
+        String holder = answer.getPartitionLog().isEmpty() ? log : answer.getPartitionLog();
         return answer.hasRecord()
-                ? BatchCodec.decode(log, answer.getRecord()).stream().findFirst()
+                ? BatchCodec.decode(holder, answer.getRecord()).stream()
+                        .findFirst()
+                        .map(record -> new TopicRecord(holder, record))
                 : Optional.empty();
     }
 }

@@ -44,6 +44,14 @@ public record DeadLetter(String log, long offset, String group, int attempts, St
                 + name + "'; expected a dead letter");
     }
 
+    /** Returns a record of a dead-letter log without the headers of its description. */
+    public static Record original(StoredRecord letter) {
+        return letter.record()
+                .withHeaders(letter.headers().stream()
+                        .filter(header -> !header.name().startsWith(PREFIX))
+                        .toArray(Header[]::new));
+    }
+
     static String describe(Throwable failure) {
         StringBuilder text = new StringBuilder(failure.toString());
         for (Throwable cause = failure.getCause();

@@ -59,7 +59,7 @@ final class LeasedLog {
             while (isWorking()) {
                 List<StoredRecord> records = new ArrayList<>();
                 try {
-                    take(tail, records);
+                    tail.takeArrived(records, options.maxRecords(), MAX_BATCH_BYTES);
                 } catch (WalnutException.OffsetTrimmed e) {
                     processor.process(records);
                     if (isWorking()) {
@@ -72,18 +72,6 @@ final class LeasedLog {
                 if (tail.isAtEnd()) {
                     stopped.await(); // a sealed log stays leased, or the workers would keep taking it
                 }
-            }
-        }
-    }
-
-    /** Waits for a record, and adds it and those that have already arrived behind it. */
-    private void take(LogReader tail, List<StoredRecord> records) {
-        long bytes = 0;
-        for (StoredRecord record = tail.next(); record != null; record = tail.poll(Duration.ZERO)) {
-            records.add(record);
-            bytes += record.record().contentBytes();
-            if (records.size() == options.maxRecords() || bytes >= MAX_BATCH_BYTES) {
-                return;
             }
         }
     }

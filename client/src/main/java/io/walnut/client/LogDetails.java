@@ -1,6 +1,5 @@
 package io.walnut.client;
 
-import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -28,7 +27,8 @@ public record LogDetails(
         long compactedRecords,
         long stableOffset,
         long archivedEndOffset,
-        long archivedBytes) {
+        long archivedBytes,
+        WebHookSettings webHook) {
     public LogDetails {
         cursorInfos = List.copyOf(cursorInfos);
     }
@@ -44,27 +44,45 @@ public record LogDetails(
         this(log, settings, bytes, writerEpoch, cursorInfos, compactedRecords, log.endOffset(), 0, 0);
     }
 
+    /** Creates the details of a log without settings for web hooks. */
+    public LogDetails(
+            LogInfo log,
+            LogSettings settings,
+            long bytes,
+            long writerEpoch,
+            List<CursorInfo> cursorInfos,
+            long compactedRecords,
+            long stableOffset,
+            long archivedEndOffset,
+            long archivedBytes) {
+        this(
+                log,
+                settings,
+                bytes,
+                writerEpoch,
+                cursorInfos,
+                compactedRecords,
+                stableOffset,
+                archivedEndOffset,
+                archivedBytes,
+                WebHookSettings.NONE);
+    }
+
     static LogDetails of(io.walnut.protocol.v1.LogInfo log, io.walnut.protocol.v1.LogDetails details) {
         List<CursorInfo> cursors = details.getCursorsList().stream()
                 .map(cursor -> CursorInfo.of(cursor, log))
                 .toList();
         return new LogDetails(
                 LogInfo.of(log),
-                // Nodes omit a lag of 0.
-                LogSettings.of(details.getSettings())
-                        .withKeepLocal(Duration.ofMillis(details.getSettings().getKeepLocalMs()))
-                        .withKeepLocalBytes(details.getSettings().getKeepLocalBytes())
-                        .withIdempotencyWindow(
-                                Duration.ofMillis(details.getSettings().getIdempotencyWindowMs()))
-                        .withMinCompactionLag(
-                                Duration.ofMillis(details.getSettings().getMinCompactionLagMs())),
+                LogSettings.described(details.getSettings()),
                 details.getBytes(),
                 details.getWriterEpoch(),
                 cursors,
                 details.getCompactedRecords(),
                 details.hasStableOffset() ? details.getStableOffset() : log.getEndOffset(),
                 details.getArchivedEndOffset(),
-                details.getArchivedBytes());
+                details.getArchivedBytes(),
+                WebHookSettings.of(details.getWebHook()));
     }
 
     /** Returns the offsets of the cursors, sorted by name. */

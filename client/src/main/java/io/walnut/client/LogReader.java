@@ -2,6 +2,7 @@ package io.walnut.client;
 
 import java.time.Duration;
 import java.util.Iterator;
+import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -111,6 +112,18 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
             lateOffset = nextOffset;
             if (!fetcher.fetch(Math.max(left, 0)) && late) {
                 return null;
+            }
+        }
+    }
+
+    /** Waits for a record, and adds it and those that have already arrived behind it, up to a limit. Adds none at the end. */
+    void takeArrived(List<StoredRecord> records, int maxRecords, int maxBytes) {
+        long bytes = 0;
+        for (StoredRecord record = next(); record != null; record = poll(Duration.ZERO)) {
+            records.add(record);
+            bytes += record.record().contentBytes();
+            if (records.size() == maxRecords || bytes >= maxBytes) {
+                return;
             }
         }
     }

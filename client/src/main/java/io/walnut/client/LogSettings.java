@@ -45,6 +45,11 @@ public final class LogSettings {
 
     private final io.walnut.protocol.v1.LogSettings values;
 
+    /** Returns the settings in a description, from which nodes omit some values of 0. */
+    static LogSettings described(io.walnut.protocol.v1.LogSettings values) {
+        return of(KEEP_ALL.values.toBuilder().mergeFrom(values).build());
+    }
+
     private LogSettings(io.walnut.protocol.v1.LogSettings values) {
         this.values = values;
     }

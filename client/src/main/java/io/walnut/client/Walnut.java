@@ -9,6 +9,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -61,6 +62,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     private static final Duration DEFAULT_DEADLINE = Duration.ofSeconds(30);
     private static final Duration LONGEST_DEADLINE = Duration.ofDays(36_500);
     private static final long TICK_MS = 20;
+    private static final int MAX_KNOWN_TOPICS = 10_000;
 
     final ClusterAccess cluster;
     private final AsyncCalls async;
@@ -70,6 +72,9 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     private final AtomicAppends atomicAppends;
     private final Set<LogReader> readers = ConcurrentHashMap.newKeySet();
     private final Set<RecordSubscription> subscriptions = ConcurrentHashMap.newKeySet();
+    /** The names that {@link #append} has found to be topics. */
+    private final Map<String, PartitionedLog> topics = new ConcurrentHashMap<>();
+
     private final Runnable onClose;
 
     private Walnut(ClusterAccess cluster, Runnable onClose) {
@@ -105,7 +110,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         return new NamedLog(this, LogNames.check(name));
     }
 
-    /** Returns the partitions {@code NAME/0}, {@code NAME/1} and so on, without checking that they exist. */
+    /** Returns the topic of that name, without checking that it exists. The result also works for a single log. */
     public PartitionedLog partitioned(String name) {
         return new PartitionedLog(this, name);
     }
@@ -120,7 +125,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      * there. {@link #resolve} settles that. So does the next acknowledged {@code append} or {@code appendAsync} of this client to
      * the same log: after it, the records are either in the log before the acknowledged ones, or will never be.
      *
-     * @param log name of the log, which must exist
+     * @param log name of the log, which must exist. With the name of a topic, this is {@link PartitionedLog#append}
      * @param records one or more records
      * @return the offsets of the records
      * @throws WalnutException.LogNotFound if the log does not exist
@@ -142,6 +147,24 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      * @throws WalnutException.IdempotencyConflict if the idempotency key has been used for other records
      */
     public Appended append(String log, AppendCondition condition, Record... records) {
+        PartitionedLog topic = topics.get(LogNames.check(log));
+        try {
+            return topic == null ? appendToLog(log, condition, records) : topic.append(condition, records);
+        } catch (WalnutException.LogNotFound e) {
+            topics.remove(log);
+            if (e.mayHaveBeenApplied() || (topic == null && !e.isTopic())) {
+                throw e;
+            }
+        }
+        if (topics.size() >= MAX_KNOWN_TOPICS) {
+            topics.clear();
+        }
+        topic = partitioned(log);
+        topics.put(log, topic);
+        return topic.append(condition, records);
+    }
+
+    Appended appendToLog(String log, AppendCondition condition, Record... records) {
         if (condition.hasKeys()) { // with a producer of its own, so that a refusal does not disturb other appends
             return appendAll(List.of(LogAppend.to(log, records).onlyIf(condition)))
                     .get(0);
@@ -341,7 +364,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     // ---- Reading
 
     /**
-     * Returns the newest record of a key in a log that is compacted by key. Sees everything that was acknowledged before the call.
+     * Returns the newest record of a key in a log or topic that is compacted by key. Sees everything that was acknowledged before the call.
      *
      * @return empty if the key has no record, or if its newest record deletes it or has outlived its time to live
      * @throws WalnutException.InvalidRequest if the log is not compacted by key
@@ -356,7 +379,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      * @param options only {@link ReadOptions#at}, {@link ReadOptions#after} and {@link ReadOptions#notOlderThan} apply
      */
     public Optional<StoredRecord> get(String log, byte[] key, ReadOptions options) {
-        return admin.get(log, key, options);
+        return admin.get(log, false, key, options).map(TopicRecord::record);
     }
 
     /** Returns the newest record of a key without blocking; see {@link #get(String, byte[])}. */
@@ -793,6 +816,30 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         return async.supply(() -> list(prefix));
     }
 
+    /** Like {@link #list(String)}, but lists each topic once in place of its partitions. */
+    public List<TopicInfo> listTopics(String prefix) {
+        return TopicCalls.list(cluster, prefix);
+    }
+
+    /** Lists topics and logs without blocking; see {@link #listTopics}. */
+    public CompletableFuture<List<TopicInfo>> listTopicsAsync(String prefix) {
+        return async.supply(() -> listTopics(prefix));
+    }
+
+    /**
+     * Replaces the settings for web hooks of a log or a topic.
+     *
+     * @throws WalnutException.InvalidRequest if a setting is malformed, or names a header that may hold a credential
+     */
+    public void setWebHook(String log, WebHookSettings settings) {
+        new TopicCalls(cluster, log, false).alter(LogSettings.UNCHANGED, settings.protocol());
+    }
+
+    /** Replaces the settings for web hooks without blocking; see {@link #setWebHook}. */
+    public CompletableFuture<Void> setWebHookAsync(String log, WebHookSettings settings) {
+        return async.run(() -> setWebHook(log, settings));
+    }
+
     /**
      * Seals a log: from now on it accepts no appends, but can still be read, trimmed and deleted. Sealing a sealed log has no
      * effect. On return, a majority of the nodes has stored the change.
@@ -827,17 +874,25 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     }
 
     /**
-     * Deletes a log and its records. On return, a majority of the nodes has stored the change. The name can then be used for a
+     * Deletes a log or a topic, and its records. On return, a majority of the nodes has stored the change. The name can then be used for a
      * new log.
      *
      * @throws WalnutException.LogNotFound if the log does not exist
-     * @throws WalnutException.Refused if it is one of several partitions of a topic; see {@link PartitionedLog#delete}
+     * @throws WalnutException.Refused if it is one of several partitions of a topic, or if the name stands for numbered logs that were
+     *     created one by one; see {@link PartitionedLog#delete}
      */
     public void delete(String log) {
-        admin.delete(log, false);
+        try {
+            admin.delete(log, false);
+        } catch (WalnutException.LogNotFound e) {
+            if (!e.isTopic()) {
+                throw e;
+            }
+            new TopicCalls(cluster, log, false).delete();
+        }
     }
 
-    /** Like {@link #delete}, but also deletes a partition. Until it exists again, clients can miss records of the other partitions. */
+    /** Like {@link #delete}, but also deletes the last partition of a topic. */
     public void forceDelete(String log) {
         admin.delete(log, true);
     }
@@ -878,6 +933,12 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     /** Returns the state of the cluster as one node sees it, without blocking; see {@link #status(String)}. */
     public CompletableFuture<ClusterStatus> statusAsync(String endpoint) {
         return async.supply(() -> status(endpoint));
+    }
+
+    /** Returns the calls on consumer groups. */
+    public ConsumerGroups groups() {
+        cluster.transport().checkOpen();
+        return new ConsumerGroups(cluster);
     }
 
     /** Returns the calls for operators. */

@@ -202,6 +202,10 @@ public abstract sealed class WalnutException extends RuntimeException {
         LogNotFound(Facts facts) {
             super(facts);
         }
+
+        boolean isTopic() {
+            return detail.getPartitions() > 0;
+        }
     }
 
     /**

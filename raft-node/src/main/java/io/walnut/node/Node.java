@@ -165,6 +165,7 @@ public final class Node implements AutoCloseable {
                     new ClusterOperations(group, reports, config, BuildVersion.version(), raft.environment());
             NodeService service = opened.add(new NodeService(
                     logs.replica(), logs.leader(), logs::compact, cluster::unfilteredStatus, config, metrics));
+            access.useTopics(service.catalog().names());
             // A client of its own, so that backups share no connections or retry budget with readers.
             ObjectStore packsForBackups = embedded || config.tierStore().isEmpty()
                     ? null
@@ -190,7 +191,15 @@ public final class Node implements AutoCloseable {
             }
             node.onStopping.add(cluster::reportStopping);
             ForwardedCalls forwarded = new ForwardedCalls(config.nodeId(), group, toLeader, access);
-            RestApi rest = new RestApi(config, service, cluster, forwarded, metrics);
+            RestApi rest = new RestApi(
+                    config,
+                    service,
+                    cluster,
+                    forwarded,
+                    () -> Optional.of(node.health())
+                            .filter(health -> !health.ready())
+                            .map(Health::reason),
+                    metrics);
             if (config.rest().port() != 0) {
                 var address =
                         new InetSocketAddress(config.bindHost(), config.rest().port());

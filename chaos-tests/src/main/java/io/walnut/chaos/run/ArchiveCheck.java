@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -71,7 +72,12 @@ public final class ArchiveCheck {
 
     /** Deletes the logs, after which the store must become empty. */
     void deleteAll(Walnut walnut, List<String> logs) throws IOException, InterruptedException {
-        logs.forEach(walnut::forceDelete);
+        // A topic loses its partitions only from the last one down.
+        logs.stream()
+                .sorted(Comparator.comparingInt(String::length)
+                        .thenComparing(Comparator.naturalOrder())
+                        .reversed())
+                .forEach(walnut::forceDelete);
         long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
         Set<String> left = store.objects().keySet();
         while (!left.isEmpty() && pause(deadlineNanos)) {

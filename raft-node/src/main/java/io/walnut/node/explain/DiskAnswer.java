@@ -40,7 +40,7 @@ final class DiskAnswer {
         long measured = sealed.liveBytes() + sealed.deadBytes() + sealed.paddingBytes();
         if (measured > 0) {
             text.append(
-                    "; about %s are live, %s dead and %s padding, and %s are new, or reserved for appends in the active and the next segment"
+                    "; about %s are live, %s dead and %s padding, and %s are new or in the active segment, beside which an empty one is kept ready"
                             .formatted(
                                     size(sealed.liveBytes()),
                                     size(sealed.deadBytes()),

@@ -4,7 +4,9 @@ import io.grpc.MethodDescriptor;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.reflection.v1.ServerReflectionGrpc;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
+import io.walnut.protocol.v1.GroupServiceGrpc;
 import io.walnut.protocol.v1.LogServiceGrpc;
+import io.walnut.protocol.v1.TopicServiceGrpc;
 
 /** How the calls of a gRPC service are authorized. A server with a service that has no rule does not start. */
 enum CallRule {
@@ -19,7 +21,10 @@ enum CallRule {
 
     static CallRule of(MethodDescriptor<?, ?> method) {
         return switch (String.valueOf(method.getServiceName())) {
-            case LogServiceGrpc.SERVICE_NAME, ClusterServiceGrpc.SERVICE_NAME -> SERVICE_LAYER;
+            case LogServiceGrpc.SERVICE_NAME,
+                    TopicServiceGrpc.SERVICE_NAME,
+                    GroupServiceGrpc.SERVICE_NAME,
+                    ClusterServiceGrpc.SERVICE_NAME -> SERVICE_LAYER;
             case ServerReflectionGrpc.SERVICE_NAME -> STATUS;
             case HealthGrpc.SERVICE_NAME -> OPEN;
             case String name when name.startsWith("walnut.admin.") -> ADMIN;

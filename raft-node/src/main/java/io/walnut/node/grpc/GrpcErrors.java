@@ -63,6 +63,7 @@ public final class GrpcErrors {
                 .setMayHaveBeenApplied(error.mayHaveBeenApplied());
         switch (error) {
             case ServiceException.Plain _ -> {}
+            case ServiceException.IsTopic e -> detail.setPartitions(e.partitions);
             case ServiceException.NotLeader e ->
                 e.leaderId().ifPresent(id -> {
                     detail.setLeaderId(id);

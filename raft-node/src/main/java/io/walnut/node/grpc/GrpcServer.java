@@ -67,6 +67,8 @@ public final class GrpcServer implements AutoCloseable {
                         new InetSocketAddress(config.bindHost(), config.ports().client()));
         List<BindableService> services = new ArrayList<>(List.of(
                 new LogService(service, errors, hasSockets),
+                new TopicService(service, errors),
+                new GroupService(service, errors),
                 new ClusterService(service, errors),
                 health.getHealthService(),
                 ProtoReflectionServiceV1.newInstance()));

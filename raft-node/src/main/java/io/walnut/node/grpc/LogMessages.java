@@ -2,12 +2,17 @@ package io.walnut.node.grpc;
 
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import io.walnut.node.service.LogDescription;
+import io.walnut.node.service.OffsetSpec;
+import io.walnut.node.service.SettingValues;
+import io.walnut.node.service.WebHook;
 import io.walnut.protocol.v1.Cursor;
 import io.walnut.protocol.v1.LogDetails;
 import io.walnut.protocol.v1.LogInfo;
 import io.walnut.protocol.v1.LogSettings;
-import io.walnut.wal.logs.LogPolicy;
+import io.walnut.protocol.v1.OffsetChoice;
+import io.walnut.protocol.v1.WebHookRules;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.state.CursorState;
 import java.util.EnumMap;
 import java.util.Locale;
@@ -43,34 +48,62 @@ final class LogMessages {
         return settings;
     }
 
+    /** Leaves out the newer settings if they are 0, because for older clients an unknown field makes equal settings differ. */
+    static LogSettings protocol(Map<Setting, Long> values) {
+        LogSettings.Builder settings = LogSettings.newBuilder();
+        boolean archives = values.getOrDefault(Setting.KEEP_LOCAL_MS, 0L) != 0
+                || values.getOrDefault(Setting.KEEP_LOCAL_BYTES, 0L) != 0;
+        values.forEach((setting, value) -> {
+            var field = LogSettings.getDescriptor().findFieldByName(SettingValues.name(setting));
+            if (setting == Setting.COMPACT_BY_KEY) {
+                settings.setCompactByKey(value != 0);
+            } else if (setting == Setting.COMPRESSION) {
+                settings.setCompressionValue(value.intValue());
+            } else if ((setting == Setting.KEEP_LOCAL_MS || setting == Setting.KEEP_LOCAL_BYTES)
+                    ? archives
+                    : value != 0 || setting.stateVersion() <= StateVersion.SETTINGS) {
+                settings.setField(field, value);
+            }
+        });
+        return settings.build();
+    }
+
+    static WebHookRules protocol(WebHook hook) {
+        return WebHookRules.newBuilder()
+                .setHeaders(hook.get(WebHook.Field.HEADERS))
+                .setKey(hook.get(WebHook.Field.KEY))
+                .setIdempotencyKey(hook.get(WebHook.Field.IDEMPOTENCY_KEY))
+                .build();
+    }
+
+    /** Returns the settings that a request sets. */
+    static WebHook webHook(WebHookRules request) {
+        Map<WebHook.Field, String> values = new EnumMap<>(WebHook.Field.class);
+        request.getAllFields()
+                .forEach((field, value) ->
+                        values.put(WebHook.Field.valueOf(field.getName().toUpperCase(Locale.ROOT)), (String) value));
+        return new WebHook(values);
+    }
+
+    static OffsetSpec offsetSpec(OffsetChoice request) {
+        return switch (request.getChoiceCase()) {
+            case LAST -> new OffsetSpec.Last(request.getLast());
+            case TIMESTAMP_MS -> new OffsetSpec.Time(request.getTimestampMs());
+            case OFFSET -> new OffsetSpec.Exact(request.getOffset());
+            case CHOICE_NOT_SET -> OffsetSpec.START;
+        };
+    }
+
     static LogDetails details(LogDescription log, long nowMs) {
-        var settings = log.details().settings();
-        LogPolicy policy = log.policy();
         LogDetails.Builder answer = LogDetails.newBuilder()
-                .setSettings(LogSettings.newBuilder()
-                        .setMaxAgeMs(settings.maxAgeMs())
-                        .setMaxRecords(settings.maxRecords())
-                        .setMaxBytes(settings.maxBytes())
-                        .setIdleSealMs(settings.idleSealMs())
-                        .setCompactByKey(policy.compactByKey())
-                        .setKeepDeletesMs(policy.keepDeletesMs())
-                        .setCompressionValue((int) policy.codec())
-                        .setMaxRecordBytes(policy.maxRecordBytes())
-                        .setMaxBytesPerSecond(policy.maxBytesPerSecond())
-                        .setMaxAppendsPerSecond(policy.maxAppendsPerSecond()))
+                .setSettings(protocol(log.settings()))
                 .setBytes(log.details().bytes())
                 .setWriterEpoch(log.details().writerEpoch())
                 .setCompactedRecords(log.compactedRecords())
                 .setArchivedEndOffset(log.archived().endOffset())
                 .setArchivedBytes(log.archived().bytes());
-        if (policy.minCompactionLagMs() != 0) { // for older clients, an unknown field makes equal settings differ
-            answer.getSettingsBuilder().setMinCompactionLagMs(policy.minCompactionLagMs());
-        }
-        if (policy.idempotencyWindowMs() != 0) {
-            answer.getSettingsBuilder().setIdempotencyWindowMs(policy.idempotencyWindowMs());
-        }
-        if (policy.archives()) {
-            answer.getSettingsBuilder().setKeepLocalMs(policy.keepLocalMs()).setKeepLocalBytes(policy.keepLocalBytes());
+        if (!log.webHook().equals(WebHook.NONE)) {
+            answer.setWebHook(protocol(log.webHook()));
         }
         if (log.stableOffset() < log.details().info().endOffset()) {
             answer.setStableOffset(log.stableOffset());

@@ -16,6 +16,7 @@ import io.walnut.node.service.LogDescription;
 import io.walnut.node.service.LogOperations;
 import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.TopicName;
 import io.walnut.protocol.v1.AlterLogRequest;
 import io.walnut.protocol.v1.AlterLogResponse;
 import io.walnut.protocol.v1.AppendAllRequest;
@@ -59,6 +60,7 @@ import io.walnut.protocol.v1.TrimLogRequest;
 import io.walnut.protocol.v1.TrimLogResponse;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.command.Command;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -157,11 +159,12 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
             service.reads()
                     .get(
                             CallContexts.current(),
-                            request.getLog(),
+                            new TopicName(request.getLog(), request.getPartitionsFirst(), Command.ANY_LOG),
                             request.getKey().asReadOnlyByteBuffer(),
                             ReadStream.consistency(request.getConsistency()),
                             ReadStream.freshness(request.getFreshness()))
-                    .ifPresent(record -> answer.setRecord(PageMessage.copyOf(record)));
+                    .ifPresent(found -> answer.setRecord(PageMessage.copyOf(found.record()))
+                            .setPartitionLog(found.log().equals(request.getLog()) ? "" : found.log()));
             return answer.build();
         });
     }
@@ -197,8 +200,10 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
         errors.answer(client, () -> {
             Consistency consistency = ReadStream.consistency(request.getConsistency());
             if (request.getCountPartitions() && !request.getWithDetails()) {
-                var found = service.partitions().resolve(CallContexts.current(), request.getName(), consistency);
-                var response = DescribeLogResponse.newBuilder().setPartitions(found.partitions());
+                var found = service.topics().resolve(CallContexts.current(), request.getName(), consistency);
+                var response = DescribeLogResponse.newBuilder()
+                        .setPartitions(found.partitions())
+                        .setCompactedPartitions(found.compacted());
                 found.log().ifPresent(log -> response.setLog(LogMessages.protocol(log)));
                 return response.build();
             }
@@ -297,7 +302,7 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
     @Override
     public void createPartitions(CreatePartitionsRequest request, StreamObserver<CreatePartitionsResponse> client) {
         errors.answer(client, () -> {
-            service.partitions()
+            service.topics()
                     .create(
                             CallContexts.current(request),
                             request.getName(),
@@ -311,7 +316,8 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
     @Override
     public void deletePartitions(DeletePartitionsRequest request, StreamObserver<DeletePartitionsResponse> client) {
         errors.answer(client, () -> {
-            service.partitions().delete(CallContexts.current(request), request.getName(), request.getFirstLogId());
+            service.topics()
+                    .deletePartitions(CallContexts.current(request), request.getName(), request.getFirstLogId());
             return DeletePartitionsResponse.getDefaultInstance();
         });
     }

@@ -102,6 +102,12 @@ public final class KeyIndex implements AutoCloseable {
      */
     public Optional<RecordPage.Run> newest(long logId, ByteBuffer key, long deadlineNanos)
             throws IOException, TimeoutException, InterruptedException {
+        return newest(logId, key, false, deadlineNanos);
+    }
+
+    /** Like {@link #newest(long, ByteBuffer, long)}, but can also return a record that deletes the key. */
+    public Optional<RecordPage.Run> newest(long logId, ByteBuffer key, boolean withDeletes, long deadlineNanos)
+            throws IOException, TimeoutException, InterruptedException {
         KeyHash hash = KeyHash.of(key);
         do {
             LiveRecords before = LiveRecords.of(pages.index(), logId);
@@ -115,7 +121,7 @@ public final class KeyIndex implements AutoCloseable {
                     environment.sleep(RETRY_PAUSE);
                     continue;
                 }
-                Optional<RecordPage.Run> record = read(logId, offset.getAsLong(), key);
+                Optional<RecordPage.Run> record = read(logId, offset.getAsLong(), key, withDeletes);
                 // A record that was removed meanwhile may have a successor that this attempt has not seen.
                 if (record.isPresent() || !hasLostRecords(before)) {
                     return record;
@@ -205,12 +211,13 @@ public final class KeyIndex implements AutoCloseable {
         return tail.offsets.size() + TAIL_OVERHEAD_KEYS;
     }
 
-    private Optional<RecordPage.Run> read(long logId, long offset, ByteBuffer key) throws IOException {
+    private Optional<RecordPage.Run> read(long logId, long offset, ByteBuffer key, boolean withDeletes)
+            throws IOException {
         if (offset == KeyChecks.ABSENT) {
             return Optional.empty();
         }
-        var query =
-                new PageReader.Query(offset, offset + 1, 1, 0, record -> !record.deletes() && key.equals(record.key()));
+        var query = new PageReader.Query(
+                offset, offset + 1, 1, 0, record -> (withDeletes || !record.deletes()) && key.equals(record.key()));
         return new RecordScan(pages, logId)
                 .read(query)
                 .flatMap(page -> page.runs().stream()

@@ -74,9 +74,27 @@ public final class EncryptionKeys {
         } catch (GeneralSecurityException | RuntimeException e) {
             // Without the cause, which may quote the file.
             throw new IOException(
-                    file
-                            + " is not a key file; expected a Tink keyset of the type AES256_GCM_HKDF_4KB, as 'walnut key-file create' writes it");
+                    file + " is not a key file: " + likelyCause(json.strip())
+                            + "; expected a Tink keyset of the type AES256_GCM_HKDF_4KB, as 'walnut key-file create' writes it");
         }
+    }
+
+    private static String likelyCause(String text) {
+        if (text.isEmpty()) {
+            return "it is empty";
+        }
+        if (!text.startsWith("{")) {
+            return text.startsWith("-----") ? "it is in the PEM format" : "it does not begin with '{'";
+        }
+        if (!text.endsWith("}")) {
+            return "it is cut off, or has other text after its last '}'";
+        }
+        if (text.chars().anyMatch(c -> c > '~')) {
+            return "it has characters outside ASCII, such as the quotes of a word processor";
+        }
+        return text.contains("\"primaryKeyId\"")
+                ? "its JSON or one of its keys is damaged"
+                : "it has no field \"primaryKeyId\"";
     }
 
     /** Writes a new file with one key. Durable on return. Only the owner can read the file. */

@@ -4,6 +4,7 @@ import static io.walnut.node.rest.wire.ProblemException.invalid;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
 import io.walnut.node.rest.wire.ProblemException;
 import io.walnut.node.service.ServiceException;
 import io.walnut.wal.record.BatchWriter;
@@ -30,13 +31,22 @@ final class AppendBody {
 
     static BatchWriter parse(RestRequest request, byte[] body, int maxBatchBytes) throws ProblemException {
         String contentType = request.text("content-type");
-        String format = request.has("format") ? request.text("format") : formatOf(contentType, body);
+        String format = request.route() == RestRoute.APPEND_BATCH
+                ? "records"
+                : request.has("format") ? request.text("format") : formatOf(contentType, body);
         AppendBody records = new AppendBody(request.has("key") ? request.bytes("key") : null, body.length);
         switch (format) {
             case "raw" -> records.add(body);
             case "json" -> records.addJson(JsonText.decode(body, contentType));
-            case "jsonl", "records" ->
-                records.addLines(JsonText.decode(body, contentType), format.equals("records"), maxBatchBytes);
+            case "jsonl", "records" -> {
+                String text = JsonText.decode(body, contentType);
+                refuseQuotedLines(text, contentType);
+                if (format.equals("records") && text.stripLeading().startsWith("[")) {
+                    records.addArray(text, maxBatchBytes);
+                } else {
+                    records.addLines(text, format.equals("records"), maxBatchBytes);
+                }
+            }
             default -> throw RestRequest.unknown("format", format, FORMATS);
         }
         return records.batch;
@@ -44,7 +54,7 @@ final class AppendBody {
 
     /** Refuses bodies that are almost always a mistake, because a record cannot be taken back. */
     private static String formatOf(String contentType, byte[] body) throws ProblemException {
-        String type = contentType.split(";", 2)[0].strip().toLowerCase(Locale.ROOT);
+        String type = mediaType(contentType);
         if (body.length == 0) {
             throw invalid(
                     "the body is empty; send the record as the body, or add format=raw to the query to append an empty record");
@@ -81,16 +91,53 @@ final class AppendBody {
             } catch (ProblemException e) {
                 throw invalid("line " + number + ": " + e.getMessage());
             }
-            // Checked here, because a long key on many short lines makes the batch far larger than the body.
-            if (batch.size() > maxBatchBytes) {
-                throw ProblemException.of(
-                        ServiceException.tooLarge("at line " + number + ", the encoded records exceed the limit of "
-                                + maxBatchBytes + " bytes (limits.batch-size); split the body into several requests"));
-            }
+            checkSize("line " + number, maxBatchBytes);
         }
         if (batch.count() == 0) {
             throw invalid("the body has only blank lines; expected a JSON value on each line");
         }
+    }
+
+    private void addArray(String text, int maxBatchBytes) throws ProblemException {
+        JsonText.parse(text, parser -> {
+            while (parser.nextToken() != JsonToken.END_ARRAY) {
+                String place = "record " + (batch.count() + 1);
+                try {
+                    RecordLine.read(text, parser, key, batch);
+                } catch (ProblemException e) {
+                    throw invalid(place + ": " + e.getMessage());
+                }
+                checkSize(place, maxBatchBytes);
+            }
+        });
+        if (batch.count() == 0) {
+            throw invalid("the array is empty; expected one or more records, such as {\"value\": \"hello\"}");
+        }
+    }
+
+    /** Checked for each record, because a long key on many short ones makes the batch far larger than the body. */
+    private void checkSize(String place, int maxBatchBytes) throws ProblemException {
+        if (batch.size() > maxBatchBytes) {
+            throw ProblemException.of(
+                    ServiceException.tooLarge("at " + place + ", the encoded records exceed the limit of "
+                            + maxBatchBytes + " bytes (limits.batch-size); split the body into several requests"));
+        }
+    }
+
+    /** Generated clients encode every body as JSON, which turns all lines into one string. */
+    private static void refuseQuotedLines(String text, String contentType) throws ProblemException {
+        if (mediaType(contentType).equals("application/json")
+                && text.startsWith("\"")
+                && text.endsWith("\"")
+                && text.indexOf('\n') < 0) {
+            throw invalid(
+                    "the body is one JSON string, so the client has probably quoted the lines; send an array of records to "
+                            + RestRoute.APPEND_BATCH + ", or use format=json to store this string");
+        }
+    }
+
+    static String mediaType(String contentType) {
+        return contentType.split(";", 2)[0].strip().toLowerCase(Locale.ROOT);
     }
 
     private void addJson(String text) throws ProblemException {

@@ -20,7 +20,11 @@ record BrowserPolicy(Set<String> allowedOrigins, Origins hosts) {
     void check(RestExchange exchange) throws ProblemException {
         String origin = exchange.header("origin");
         String site = exchange.header("sec-fetch-site");
-        if (origin != null) {
+        // A sender of CloudEvents puts its DNS name there. A browser always sends a scheme, or "null".
+        boolean sender = origin != null
+                && exchange.target().startsWith(RestRoute.WEB_HOOK.path)
+                && origin.matches("[\\w-]+\\.[\\w.-]+");
+        if (origin != null && !sender) {
             if (!allowedOrigins.contains(origin)) {
                 throw foreign("the request comes from a page of " + quoted(origin)
                         + "; to allow that origin, add it to rest.origins");

@@ -70,9 +70,7 @@ record ChangeForwarder(String nodeId, ForwardedCalls forwarded, LogEndpoints end
         RestRoute route = RestRoute.valueOf(in.readUTF());
         RestRequest request = new RestRequest(route, in.readUTF(), readMap(in));
         // A newer follower may pass on a condition that this node would ignore.
-        boolean understood = request.arguments().keySet().stream()
-                .allMatch(name ->
-                        route.parameters().contains(name) || route.headers().contains(name));
+        boolean understood = request.arguments().keySet().stream().allMatch(route::knows);
         RestResponse response = understood
                 ? endpoints.answer(call, request, in.readAllBytes())
                 : invalid("the leader does not support all arguments of this request; upgrade all nodes")

@@ -4,35 +4,25 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.walnut.node.rest.wire.ProblemException;
 import io.walnut.node.rest.wire.RestExchange;
-import io.walnut.node.rest.wire.RestResponse;
-import io.walnut.wal.logs.LogInfo;
+import io.walnut.node.service.TopicPosition;
+import io.walnut.node.service.TopicScan;
 import java.io.IOException;
 import java.util.Objects;
 
-/**
- * Frames a tail as server-sent events.
- *
- * @param resumed whether the client has sent the id of an earlier event
- */
-record EventFraming(RestExchange exchange, boolean resumed) implements RecordStream.Framing {
+/** Frames a tail as server-sent events. The id of an event is the position after it. */
+record EventFraming(RestExchange exchange, TopicScan scan) implements RecordStream.Framing {
     private static final String MEDIA_TYPE = "text/event-stream";
     private static final String RECONNECT_DELAY = "retry: 1000\n";
 
-    @Override
-    public boolean begin(LogInfo log, LogPosition start) throws IOException {
-        if (resumed && log.sealed() && start.nextOffset() >= log.endOffset()) {
-            exchange.respond(RestResponse.NO_CONTENT); // tells an EventSource not to reconnect
-            return false;
-        }
+    void begin() throws IOException {
         exchange.beginStream(MEDIA_TYPE);
         // Without an id, a client that reconnects before its first record would start at the new end, and miss records.
-        write(exchange, RECONNECT_DELAY + event("start", start));
-        return true;
+        write(exchange, RECONNECT_DELAY + event("start"));
     }
 
     @Override
-    public String beforeRecord(LogPosition next) {
-        return "id: " + next + "\ndata: ";
+    public String beforeRecord() {
+        return "id: " + scan.position() + "\ndata: ";
     }
 
     @Override
@@ -41,13 +31,12 @@ record EventFraming(RestExchange exchange, boolean resumed) implements RecordStr
     }
 
     /** Keeps proxies from closing the connection, and moves the client past compacted records. It is not an event, because it has no data. */
-    @Override
-    public String idle(LogPosition next) {
-        return "id: " + next + "\n\n";
+    void idle() throws IOException {
+        write(exchange, "id: " + scan.position() + "\n\n");
     }
 
-    void end(LogPosition end) throws IOException {
-        write(exchange, event("end", end));
+    void end() throws IOException {
+        write(exchange, event("end"));
     }
 
     /** An EventSource gives up for good after any status but 200, so it gets a temporary error as an event, and then reconnects. */
@@ -64,8 +53,11 @@ record EventFraming(RestExchange exchange, boolean resumed) implements RecordStr
         write(exchange, RECONNECT_DELAY + "event: problem\ndata: " + problem.json() + "\n\n");
     }
 
-    private static String event(String type, LogPosition at) {
-        return "event: " + type + "\nid: " + at + "\ndata: {\"next_offset\":" + at.nextOffset() + "}\n\n";
+    private String event(String type) {
+        TopicPosition at = scan.position();
+        String data =
+                at.offsets().size() == 1 ? "\"next_offset\":" + at.offsets().getFirst() : "\"position\":\"" + at + "\"";
+        return "event: " + type + "\nid: " + at + "\ndata: {" + data + "}\n\n";
     }
 
     private static void write(RestExchange exchange, String text) throws IOException {

@@ -8,6 +8,8 @@ import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.StreamReadConstraints;
+import com.fasterxml.jackson.core.exc.StreamConstraintsException;
 import com.fasterxml.jackson.core.util.JsonRecyclerPools;
 import io.walnut.node.rest.wire.ProblemException;
 import io.walnut.text.Printable;
@@ -86,7 +88,7 @@ final class JsonText {
             return StandardCharsets.UTF_16BE;
         }
         if (start.startsWith("1f8b")) {
-            throw invalid("the body is compressed with gzip; expected JSON, so decompress it first");
+            throw invalid("the body is compressed with gzip; add the header Content-Encoding: gzip");
         }
         Matcher named = CHARSET.matcher(contentType);
         try {
@@ -110,6 +112,12 @@ final class JsonText {
                 throw invalid(
                         "found several JSON values, expected one. Send one on each line, as application/x-ndjson. With curl, use --data-binary, because -d removes the line ends of a file. In PowerShell, use -InFile");
             }
+        } catch (StreamConstraintsException e) {
+            throw invalid("the JSON exceeds a limit of this port, which are " + StreamReadConstraints.DEFAULT_MAX_DEPTH
+                    + " levels, numbers of "
+                    + StreamReadConstraints.DEFAULT_MAX_NUM_LEN + " digits and names of "
+                    + StreamReadConstraints.DEFAULT_MAX_NAME_LEN
+                    + " characters; to store it unchecked, add format=raw to the query");
         } catch (JsonProcessingException e) {
             String place = e.getLocation() == null
                     ? ""
@@ -118,6 +126,13 @@ final class JsonText {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    /** Returns the part of a text that has the object or array at which its parser is, and moves the parser to the end of it. */
+    static String source(String text, JsonParser parser) throws IOException {
+        int from = (int) parser.currentTokenLocation().getCharOffset();
+        parser.skipChildren();
+        return text.substring(from, (int) parser.currentLocation().getCharOffset());
     }
 
     private static String likelyCause(String text, JsonProcessingException failure) {

@@ -25,6 +25,7 @@ final class LeaderWait {
         if (System.nanoTime() - deadline > 0) {
             return false;
         }
+        exchange.beginWaiting();
         try {
             Thread.sleep(pauseMs);
         } catch (InterruptedException e) {

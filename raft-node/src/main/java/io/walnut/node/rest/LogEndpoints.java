@@ -5,6 +5,7 @@ import static io.walnut.node.web.RequestText.quoted;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.walnut.node.batch.RecordPage;
@@ -12,18 +13,19 @@ import io.walnut.node.rest.wire.ProblemException;
 import io.walnut.node.rest.wire.RestResponse;
 import io.walnut.node.service.AppendReceipt;
 import io.walnut.node.service.CallContext;
-import io.walnut.node.service.Consistency;
-import io.walnut.node.service.CreatedLog;
 import io.walnut.node.service.CursorUpdate;
-import io.walnut.node.service.LogDescription;
-import io.walnut.node.service.LogOperations;
+import io.walnut.node.service.LogOffset;
 import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.OffsetSpec;
 import io.walnut.node.service.ServiceException;
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.TopicOperations;
+import io.walnut.node.service.TopicPosition;
+import io.walnut.node.service.TopicRouter;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
 import java.io.ByteArrayOutputStream;
@@ -31,10 +33,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.time.Instant;
-import java.util.Locale;
-import java.util.Map;
+import java.util.List;
 import java.util.Objects;
-import java.util.zip.CRC32C;
 
 /** Answers the requests whose responses are not streamed. Changes succeed only at the leader. Thread-safe. */
 record LogEndpoints(NodeService service, int maxBatchBytes) {
@@ -59,42 +59,59 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
     private RestResponse route(CallContext call, RestRequest request, byte[] body)
             throws IOException, ServiceException, ProblemException {
         return switch (request.route()) {
-            case APPEND -> append(call, request, body);
-            case CREATE_LOG -> create(call, request, body);
-            case LIST_LOGS -> list(call, request);
-            case DESCRIBE_LOG -> describe(call, request);
+            case APPEND, APPEND_BATCH -> append(call, request, body);
+            case WEB_HOOK ->
+                receipt(request, new WebHookDelivery(service, call.asWebHook(), request, maxBatchBytes).append(body));
+            case CREATE_LOG -> new CatalogEndpoints(service).create(call, request, body);
+            case ALTER_LOG -> new CatalogEndpoints(service).alter(call, request, body);
+            case DELETE_LOG -> new CatalogEndpoints(service).delete(call, request);
+            case LIST_LOGS -> new CatalogEndpoints(service).list(call, request);
+            case DESCRIBE_LOG -> new CatalogEndpoints(service).describe(call, request);
+            case TRIM -> new CatalogEndpoints(service).trim(call, request);
+            case FIND_OFFSETS -> findOffsets(call, request);
             case GET_KEY -> getKey(call, request);
             case GET_CURSOR -> getCursor(call, request);
             case COMMIT_CURSOR -> commitCursor(call, request);
             case REMOVE_CURSOR -> removeCursor(call, request);
             case GET_OPENAPI -> openApi();
+            case READY -> throw invalid("expected the path " + RestRoute.READY.path + " without a query");
             case READ, TAIL -> throw new IllegalArgumentException(request.route() + " is streamed");
         };
     }
 
-    private RestResponse append(CallContext call, RestRequest request, byte[] body) throws ProblemException {
+    private RestResponse append(CallContext call, RestRequest request, byte[] body)
+            throws ServiceException, ProblemException {
         BatchWriter records = AppendBody.parse(request, body, maxBatchBytes);
-        CRC32C crc = new CRC32C();
-        crc.update(records.bytes());
-        NewBatch batch = new NewBatch(
-                request.log(),
-                records.bytes(),
-                records.count(),
-                (int) crc.getValue(),
-                null,
-                request.number("walnut-expected-offset"),
-                request.number("walnut-writer-epoch").orElse(Command.NO_EPOCH),
-                request.text("traceparent"));
-        AppendReceipt receipt =
-                service.appends().append(call, withKeys(batch, request)).join(); // ends within append.timeout
-        return RestResponse.json(
-                200,
-                object().put("first_offset", receipt.firstOffset())
-                        .put("next_offset", receipt.nextOffset())
-                        .put(
-                                "timestamp",
-                                Instant.ofEpochMilli(receipt.timestampMs()).toString())
-                        .put("duplicate", receipt.duplicate()));
+        NewBatch batch = NewBatch.of(request.log(), records.bytes(), records.count(), request.text("traceparent"))
+                .withConditions(
+                        request.number("walnut-expected-offset"),
+                        request.number("walnut-writer-epoch").orElse(Command.NO_EPOCH));
+        return receipt(request, service.router().append(call, withKeys(batch, request)));
+    }
+
+    private static RestResponse receipt(RestRequest request, List<TopicRouter.Appended> batches) {
+        ObjectNode json = object();
+        if (batches.size() == 1) {
+            putOffsets(json, batches.getFirst().receipt());
+        }
+        batches.stream()
+                .mapToLong(batch -> batch.receipt().timestampMs())
+                .max()
+                .ifPresent(timestampMs ->
+                        json.put("timestamp", Instant.ofEpochMilli(timestampMs).toString()));
+        json.put(
+                "duplicate",
+                !batches.isEmpty()
+                        && batches.stream().allMatch(batch -> batch.receipt().duplicate()));
+        if (batches.size() != 1 || !batches.getFirst().log().equals(request.log())) {
+            ArrayNode list = json.putArray("batches");
+            batches.forEach(batch -> putOffsets(list.addObject().put("log", batch.log()), batch.receipt()));
+        }
+        return RestResponse.json(200, json);
+    }
+
+    private static void putOffsets(ObjectNode json, AppendReceipt receipt) {
+        json.put("first_offset", receipt.firstOffset()).put("next_offset", receipt.nextOffset());
     }
 
     private static NewBatch withKeys(NewBatch batch, RestRequest request) throws ProblemException {
@@ -110,7 +127,7 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
     }
 
     /** Some clients put the key in quotes. Clients also disagree on the encoding of headers, so only ASCII is the same key for all. */
-    private static String idempotencyKey(String header) throws ProblemException {
+    static String idempotencyKey(String header) throws ProblemException {
         String key = header.length() > 1 && header.startsWith("\"") && header.endsWith("\"")
                 ? header.substring(1, header.length() - 1)
                 : header;
@@ -123,78 +140,59 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
     private RestResponse getKey(CallContext call, RestRequest request)
             throws ServiceException, ProblemException, IOException {
         byte[] key = request.bytes("key");
-        RecordPage.Run found = service.reads()
-                .get(call, request.log(), ByteBuffer.wrap(key), request.consistency(), null)
+        TopicRouter.Found newest = service.reads()
+                .get(call, request.topic(), ByteBuffer.wrap(key), request.consistency(), null)
                 .orElseThrow(() -> new ProblemException(
                         ProblemException.Kind.KEY_NOT_FOUND,
                         "log '" + request.log() + "' has no value for the key " + quoted(new String(key, UTF_8))));
+        RecordPage.Run found = newest.record();
         BatchView record = new BatchView().over(found.bytes());
         boolean _ = RecordJson.next(record, found.baseOffset());
         var body = new ByteArrayOutputStream();
         try (JsonGenerator json = RecordJson.generator(body)) {
-            RecordJson.write(json, record, found.baseOffset(), found.timestampMs());
+            RecordJson.write(
+                    json,
+                    newest.log().equals(request.log()) ? null : newest.log(),
+                    record,
+                    found.baseOffset(),
+                    found.timestampMs());
         }
         return RestResponse.of(200, "application/json", body.toString(UTF_8) + "\n");
     }
 
-    private RestResponse create(CallContext call, RestRequest request, byte[] body)
-            throws ServiceException, ProblemException {
-        Map<Setting, Long> settings = SettingsJson.parse(JsonText.decode(body, request.text("content-type")));
-        CreatedLog result = service.logs()
-                .create(
-                        call.withRequest(() -> settings.toString().toLowerCase(Locale.ROOT)),
-                        request.log(),
-                        settings,
-                        true);
-        if (!result.created() && !settings.isEmpty()) {
-            LogDescription existing = service.logs().describe(call, request.log(), Consistency.COMMITTED);
-            for (var wanted : settings.entrySet()) {
-                if (SettingsJson.valueOf(wanted.getKey(), existing) != wanted.getValue()) {
-                    throw ServiceException.of(
-                            Code.LOG_EXISTS,
-                            "log '" + request.log() + "' exists with another value of "
-                                    + SettingsJson.field(wanted.getKey()) + "; change it with 'walnut log alter'");
-                }
-            }
+    private RestResponse findOffsets(CallContext call, RestRequest request) throws ServiceException, ProblemException {
+        OffsetSpec time = request.time("time");
+        LogSeries series = service.topics().find(call, ServiceOperation.READ, request.topic(), request.consistency());
+        return RestResponse.json(
+                200,
+                put(
+                        object(),
+                        service.topics().offsets(call, ServiceOperation.READ, series, time, request.consistency())));
+    }
+
+    private static ObjectNode put(ObjectNode json, List<LogOffset> offsets) {
+        if (offsets.size() == 1) {
+            json.put("offset", offsets.getFirst().offset());
         }
-        return RestResponse.json(result.created() ? 201 : 200, toJson(result.log()));
-    }
-
-    private RestResponse list(CallContext call, RestRequest request) throws ServiceException, ProblemException {
-        LogOperations.Listing page = service.logs()
-                .list(
-                        call,
-                        request.text("prefix"),
-                        request.text("after"),
-                        request.limit(LogOperations.MAX_LISTED, LogOperations.MAX_LISTED),
-                        request.consistency());
-        ObjectNode json = object();
-        json.putArray("logs").addAll(page.logs().stream().map(this::toJson).toList());
-        page.nextAfter().ifPresent(after -> json.put("next_after", after));
-        return RestResponse.json(200, json);
-    }
-
-    private RestResponse describe(CallContext call, RestRequest request) throws ServiceException, ProblemException {
-        LogDescription log = service.logs().describe(call, request.log(), request.consistency());
-        ObjectNode json = toJson(log.details().info())
-                .put("bytes", log.details().bytes())
-                .put("writer_epoch", log.details().writerEpoch());
-        SettingsJson.put(log, json.putObject("settings"));
-        json.putArray("cursors")
-                .addAll(log.cursors().stream().map(LogEndpoints::toJson).toList());
-        return RestResponse.json(200, json);
+        return json.put("position", TopicPosition.of(offsets).toString());
     }
 
     private RestResponse getCursor(CallContext call, RestRequest request) throws ServiceException, ProblemException {
+        LogSeries series =
+                service.topics().find(call, ServiceOperation.DESCRIBE, request.topic(), request.consistency());
+        TopicOperations.CursorPosition cursor = findCursor(service, call, series, request);
         return RestResponse.json(
-                200, toJson(findCursor(service.logs().describe(call, request.log(), request.consistency()), request)));
+                200,
+                put(object().put("name", request.text("cursor")), cursor.offsets())
+                        .put("lag", cursor.lag()));
     }
 
-    static LogDescription.CursorLag findCursor(LogDescription log, RestRequest request) throws ProblemException {
+    static TopicOperations.CursorPosition findCursor(
+            NodeService service, CallContext call, LogSeries series, RestRequest request)
+            throws ServiceException, ProblemException {
         String name = request.required("cursor");
-        return log.cursors().stream()
-                .filter(cursor -> cursor.name().equals(name))
-                .findFirst()
+        return service.topics()
+                .cursor(call, series, name)
                 .orElseThrow(() -> new ProblemException(
                         ProblemException.Kind.CURSOR_NOT_FOUND,
                         "log '" + request.log() + "' has no cursor " + quoted(name) + "; create it with "
@@ -202,16 +200,41 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
     }
 
     private RestResponse commitCursor(CallContext call, RestRequest request) throws ServiceException, ProblemException {
+        request.requireAtMostOne("offset", "position");
+        request.requireAtMostOne("position", "walnut-expected-offset");
+        if (request.has("position")) {
+            service.cursors()
+                    .commit(
+                            call,
+                            request.log(),
+                            request.required("cursor"),
+                            RestRequest.position("position", request.text("position")));
+            return RestResponse.NO_CONTENT;
+        }
         long offset = RestRequest.parseNumber("offset", request.required("offset"), 0, Long.MAX_VALUE);
-        LogInfo _ = service.cursors().commit(call, Command.ANY_LOG, cursorUpdate(request, offset));
+        if (changesTopic(request)) {
+            service.cursors().commit(call, request.log(), request.required("cursor"), new OffsetSpec.Exact(offset));
+        } else {
+            LogInfo _ = service.cursors().commit(call, Command.ANY_LOG, cursorUpdate(request, offset));
+        }
         return RestResponse.NO_CONTENT;
     }
 
     private RestResponse removeCursor(CallContext call, RestRequest request) throws ServiceException, ProblemException {
         CursorUpdate update = cursorUpdate(request, 0);
-        LogInfo _ = service.cursors()
-                .remove(call.withRequest(() -> "cursor: " + quoted(update.cursor())), Command.ANY_LOG, update);
+        CallContext audited = call.withRequest(() -> "cursor: " + quoted(update.cursor()));
+        if (changesTopic(request)) {
+            service.cursors().remove(audited, request.log(), update.cursor());
+        } else {
+            LogInfo _ = service.cursors().remove(audited, Command.ANY_LOG, update);
+        }
         return RestResponse.NO_CONTENT;
+    }
+
+    /** An expected offset needs the name of one log. */
+    private boolean changesTopic(RestRequest request) {
+        return !request.has("walnut-expected-offset")
+                && service.catalog().names().partitions(request.log()) > 0;
     }
 
     private static CursorUpdate cursorUpdate(RestRequest request, long offset) throws ProblemException {
@@ -227,22 +250,6 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
         try (InputStream file = Objects.requireNonNull(LogEndpoints.class.getResourceAsStream("openapi.yaml"))) {
             return RestResponse.of(200, "application/yaml", new String(file.readAllBytes(), UTF_8));
         }
-    }
-
-    private ObjectNode toJson(LogInfo log) {
-        return object().put("name", log.name())
-                .put("id", log.id())
-                .put("start_offset", log.startOffset())
-                .put("end_offset", log.endOffset())
-                .put("stable_offset", service.reads().stableOffset(log))
-                .put("record_count", service.logs().recordCount(log))
-                .put("sealed", log.sealed());
-    }
-
-    private static ObjectNode toJson(LogDescription.CursorLag cursor) {
-        return object().put("name", cursor.name())
-                .put("offset", cursor.state().offset())
-                .put("lag", cursor.lag());
     }
 
     private static ObjectNode object() {

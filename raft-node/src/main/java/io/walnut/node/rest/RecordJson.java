@@ -3,6 +3,7 @@ package io.walnut.node.rest;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.web.RecordFields;
 import io.walnut.wal.record.BatchView;
@@ -14,9 +15,14 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** Writes a record as one line of JSON, with the fields of {@code walnut read --output json}. */
 final class RecordJson {
+    /** JSON allows these in a string, but some clients split the lines of a stream at them. */
+    private static final Pattern UNICODE_LINE_END = Pattern.compile("[\\x85\\x{2028}\\x{2029}]");
+
     private RecordJson() {}
 
     /** Returns a generator that writes nothing between values, and does not complete a value after a failure. */
@@ -27,8 +33,13 @@ final class RecordJson {
                 .setRootValueSeparator(null);
     }
 
-    static void write(JsonGenerator json, BatchView record, long offset, long timestampMs) throws IOException {
+    /** @param partition the log of a record of a topic, or null */
+    static void write(JsonGenerator json, @Nullable String partition, BatchView record, long offset, long timestampMs)
+            throws IOException {
         json.writeStartObject();
+        if (partition != null) {
+            json.writeStringField("log", partition);
+        }
         RecordFields.write(
                 json,
                 record,
@@ -48,7 +59,7 @@ final class RecordJson {
         json.writeArrayFieldStart("headers");
         for (Header header : headers) {
             json.writeStartObject();
-            json.writeStringField("name", header.name());
+            writeBytes(json, "name", header.name().getBytes(UTF_8));
             writeBytes(json, "value", header.value());
             json.writeEndObject();
         }
@@ -57,11 +68,20 @@ final class RecordJson {
 
     private static void writeBytes(JsonGenerator json, String name, byte[] bytes) throws IOException {
         // Decoding replaces whatever is not UTF-8, so only text comes back unchanged.
-        if (Arrays.equals(new String(bytes, UTF_8).getBytes(UTF_8), bytes)) {
-            json.writeFieldName(name);
+        String text = new String(bytes, UTF_8);
+        if (!Arrays.equals(text.getBytes(UTF_8), bytes)) {
+            json.writeBinaryField(name + "_base64", bytes);
+            return;
+        }
+        json.writeFieldName(name);
+        if (text.length() == bytes.length || !UNICODE_LINE_END.matcher(text).find()) {
             json.writeUTF8String(bytes, 0, bytes.length);
         } else {
-            json.writeBinaryField(name + "_base64", bytes);
+            String escaped = UNICODE_LINE_END
+                    .matcher(new String(JsonStringEncoder.getInstance().quoteAsString(text)))
+                    .replaceAll(end -> "\\\\u%04x".formatted((int) end.group().charAt(0)));
+            byte[] encoded = escaped.getBytes(UTF_8);
+            json.writeRawUTF8String(encoded, 0, encoded.length);
         }
     }
 

@@ -22,7 +22,17 @@ import org.jspecify.annotations.Nullable;
 /** Parses a record in the form that {@link RecordJson} writes. */
 final class RecordLine {
     static final List<String> FIELDS = List.of(
-            "key", "key_base64", "value", "value_base64", "headers", "time", "ttl_ms", "delete", "offset", "timestamp");
+            "key",
+            "key_base64",
+            "value",
+            "value_base64",
+            "headers",
+            "time",
+            "ttl_ms",
+            "delete",
+            "log",
+            "offset",
+            "timestamp");
 
     private static final List<String> HEADER_FIELDS = List.of("name", "value", "value_base64");
     private static final int MAX_HEADERS = io.walnut.client.Record.MAX_HEADERS;
@@ -44,11 +54,15 @@ final class RecordLine {
 
     /** Adds the record of a line to a batch. */
     static void parse(String line, byte @Nullable [] defaultKey, BatchWriter batch) throws ProblemException {
-        JsonText.parse(line, parser -> {
-            RecordLine record = new RecordLine(line, parser, defaultKey);
-            JsonText.eachField(parser, FIELDS, record::readField);
-            record.addTo(batch);
-        });
+        JsonText.parse(line, parser -> read(line, parser, defaultKey, batch));
+    }
+
+    /** Adds the record at which a parser of a text is. */
+    static void read(String text, JsonParser parser, byte @Nullable [] defaultKey, BatchWriter batch)
+            throws IOException, ProblemException {
+        RecordLine record = new RecordLine(text, parser, defaultKey);
+        JsonText.eachField(parser, FIELDS, record::readField);
+        record.addTo(batch);
     }
 
     private void readField(String name) throws IOException, ProblemException {
@@ -60,10 +74,10 @@ final class RecordLine {
             case "value" -> value = parser.currentToken() == JsonToken.VALUE_STRING ? bytes(name) : sourceOfValue();
             case "value_base64" -> value = bytes(name);
             case "headers" -> readHeaders();
-            case "time" -> timeMs = time(parser.getText());
+            case "time" -> timeMs = time(name, parser.getText());
             case "ttl_ms" -> timeToLiveMs = RestRequest.parseNumber(name, parser.getText(), 0, Long.MAX_VALUE);
             case "delete" -> deletes = JsonText.bool(parser, name);
-            default -> parser.skipChildren(); // the log assigns a new offset and timestamp
+            default -> parser.skipChildren(); // the record gets a new log, offset and timestamp
         }
     }
 
@@ -85,10 +99,7 @@ final class RecordLine {
         if (parser.currentToken().isScalarValue()) {
             return parser.getText().getBytes(UTF_8);
         }
-        int from = (int) parser.currentTokenLocation().getCharOffset();
-        parser.skipChildren();
-        return line.substring(from, (int) parser.currentLocation().getCharOffset())
-                .getBytes(UTF_8);
+        return JsonText.source(line, parser).getBytes(UTF_8);
     }
 
     private void readHeaders() throws IOException, ProblemException {
@@ -129,13 +140,14 @@ final class RecordLine {
         return text.getBytes(UTF_8);
     }
 
-    private static long time(String text) throws ProblemException {
+    static long time(String name, String text) throws ProblemException {
         // Python and SQL write a space for the T, and strftime writes the zone without a colon.
         String iso = text.replace(' ', 'T').replaceFirst("([+-]\\d\\d)(\\d\\d)$", "$1:$2");
         try {
             return OffsetDateTime.parse(iso).toInstant().toEpochMilli();
         } catch (DateTimeException | ArithmeticException e) {
-            throw invalid("time is " + quoted(text) + "; expected a time with its zone, such as 2026-01-31T09:30:00Z");
+            throw invalid(
+                    name + " is " + quoted(text) + "; expected a time with its zone, such as 2026-01-31T09:30:00Z");
         }
     }
 }

@@ -7,10 +7,11 @@ import io.walnut.node.rest.wire.RestExchange;
 import io.walnut.node.rest.wire.TransferMemory;
 import io.walnut.node.service.ReadSink;
 import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.TopicScan;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.record.BatchView;
 import java.io.IOException;
-import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,32 +24,24 @@ final class RecordStream implements ReadSink {
     /** Counted for each record, because even an empty one takes about this much in the response. */
     private static final int RECORD_OVERHEAD_BYTES = 100;
 
-    /** The text around the records. */
-    interface Framing {
-        /** Called before the first page. Returns false if the response is complete without any record. */
-        boolean begin(LogInfo log, LogPosition start) throws IOException;
+    /** A filter can read for long without anything to write, so the response gets a turn after this time. */
+    private static final long MAX_TURN_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-        /** Returns the text before a record, given the position after it. */
-        String beforeRecord(LogPosition next) throws IOException;
+    /** The text around the records. The scan is at the position after the record. */
+    interface Framing {
+        String beforeRecord() throws IOException;
 
         String afterRecord();
-
-        /** Returns the text for a page without records. */
-        String idle(LogPosition next);
-    }
-
-    /** A read or tail of the service layer. */
-    interface Operation {
-        void run(LogPosition from, long maxRecords) throws ServiceException;
     }
 
     private final RestExchange exchange;
     private final Framing framing;
-    private LogPosition position;
+    private final TopicScan scan;
+    private final boolean namesLogs;
     private long recordsLeft;
-
-    /** Null until the first page. */
-    private @Nullable LogInfo log;
+    private long bytes;
+    private long turnEndsNanos;
+    private boolean turnEnded;
 
     /** The memory that the dropped page needs, or 0. */
     private int missingBytes;
@@ -56,20 +49,23 @@ final class RecordStream implements ReadSink {
     private @Nullable IOException disconnect;
     private @Nullable ServiceException failure;
 
-    RecordStream(RestExchange exchange, Framing framing, LogPosition start, long maxRecords) {
+    RecordStream(RestExchange exchange, Framing framing, TopicScan scan, boolean namesLogs, long maxRecords) {
         this.exchange = exchange;
         this.framing = framing;
-        this.position = start;
+        this.scan = scan;
+        this.namesLogs = namesLogs;
         this.recordsLeft = maxRecords;
     }
 
-    /** Runs an operation that has this object as its sink. Unless the connection fails, the output ends after a whole record. */
-    void run(Operation operation) throws IOException, ServiceException, ProblemException {
+    /** Writes records of the scan's current log. Unless the connection fails, the output ends after a whole record. */
+    void readCurrent(long maxBytes) throws IOException, ServiceException, ProblemException {
+        turnEndsNanos = System.nanoTime() + MAX_TURN_NANOS;
+        turnEnded = false;
         do {
             exchange.responseMemory().reserve(missingBytes);
             missingBytes = 0;
             try {
-                operation.run(position, recordsLeft);
+                scan.read(recordsLeft, maxBytes, this);
             } catch (ServiceException e) {
                 failure = e;
             }
@@ -82,13 +78,12 @@ final class RecordStream implements ReadSink {
         } while (missingBytes > 0);
     }
 
-    LogPosition position() {
-        return position;
+    boolean isFull(long maxBytes) {
+        return recordsLeft == 0 || bytes >= maxBytes;
     }
 
-    /** Returns the log as it was at the last page. There must have been one. */
-    LogInfo log() {
-        return Objects.requireNonNull(log);
+    long bytes() {
+        return bytes;
     }
 
     @Override
@@ -103,26 +98,28 @@ final class RecordStream implements ReadSink {
 
     @Override
     public boolean isCancelled() {
-        return missingBytes > 0 || recordsLeft == 0 || disconnect != null || failure != null || !exchange.isOpen();
+        return missingBytes > 0
+                || recordsLeft == 0
+                || turnEnded
+                || disconnect != null
+                || failure != null
+                || !exchange.isOpen();
     }
 
     @Override
-    public void send(LogInfo current, RecordPage page, boolean atEnd) {
+    public void send(LogInfo log, RecordPage page, boolean atEnd) {
         if (isCancelled()) {
             return;
         }
-        position = new LogPosition(current.id(), position.nextOffset());
         // The page, a copy of its largest value, and the text that waits in the buffer of the generator.
-        int bytes = Math.toIntExact(2 * page.bytes() + RECORD_OVERHEAD_BYTES * Math.min(page.recordsFrom(0), 256));
+        int needed = Math.toIntExact(2 * page.bytes() + RECORD_OVERHEAD_BYTES * Math.min(page.recordsFrom(0), 256));
         try (TransferMemory memory = exchange.responseMemory()) {
-            if (!memory.tryUse(bytes)) {
-                missingBytes = bytes;
-            } else if (log == null && !framing.begin(current, position)) {
-                recordsLeft = 0;
+            if (memory.tryUse(needed)) {
+                write(log, page);
+                bytes += page.bytes();
+                turnEnded = System.nanoTime() - turnEndsNanos > 0;
             } else {
-                boolean first = log == null;
-                log = current;
-                write(page, first);
+                missingBytes = needed;
             }
         } catch (IOException e) {
             disconnect = e;
@@ -131,7 +128,7 @@ final class RecordStream implements ReadSink {
         }
     }
 
-    private void write(RecordPage page, boolean first) throws IOException, ServiceException {
+    private void write(LogInfo log, RecordPage page) throws IOException, ServiceException {
         try (JsonGenerator json = RecordJson.generator(exchange.stream())) {
             BatchView record = new BatchView();
             for (RecordPage.Run run : page.runs()) {
@@ -140,19 +137,16 @@ final class RecordStream implements ReadSink {
                     if (recordsLeft == 0) {
                         return;
                     }
-                    if (offset >= position.nextOffset()) {
-                        position = new LogPosition(position.logId(), offset + 1);
+                    if (offset >= scan.current().offset()) {
+                        scan.advance(offset + 1);
                         recordsLeft--;
-                        json.writeRaw(framing.beforeRecord(position));
-                        RecordJson.write(json, record, offset, run.timestampMs());
+                        json.writeRaw(framing.beforeRecord());
+                        RecordJson.write(json, namesLogs ? log.name() : null, record, offset, run.timestampMs());
                         json.writeRaw(framing.afterRecord());
                     }
                 }
             }
-            position = new LogPosition(position.logId(), Math.max(position.nextOffset(), page.nextOffset()));
-            if (page.runs().isEmpty() && !first) {
-                json.writeRaw(framing.idle(position));
-            }
+            scan.advance(page.nextOffset());
         }
     }
 }

@@ -19,9 +19,15 @@ import io.walnut.node.service.cluster.ForwardedCalls;
 import io.walnut.node.task.Environment;
 import io.walnut.node.web.Origins;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /** Takes a request through the checks that all routes share, and passes it to its endpoint. Thread-safe. */
@@ -29,6 +35,10 @@ public final class RestApi implements RestPort.Handler {
     /** URLs end up in the logs of proxies, so a token in one must soon be worthless. */
     private static final Duration MAX_URL_TOKEN_LIFETIME = Duration.ofMinutes(15);
 
+    private static final String BASIC = "Basic ";
+
+    private final NodeService service;
+    private final Supplier<Optional<String>> whyNotReady;
     private final boolean usesTls;
     private final BrowserPolicy browsers;
     private final LogEndpoints logs;
@@ -41,7 +51,10 @@ public final class RestApi implements RestPort.Handler {
             NodeService service,
             ClusterOperations cluster,
             ForwardedCalls forwarded,
+            Supplier<Optional<String>> whyNotReady,
             NodeMetrics metrics) {
+        this.service = service;
+        this.whyNotReady = whyNotReady;
         this.usesTls = config.security().tls().isPresent();
         this.browsers = new BrowserPolicy(config.rest().origins(), Origins.of(config, cluster));
         this.logs = new LogEndpoints(service, config.limits().batchBytes());
@@ -53,11 +66,15 @@ public final class RestApi implements RestPort.Handler {
     @Override
     public void answer(RestExchange exchange) throws IOException {
         try {
+            if (RestRoute.READY.accepts(exchange.method()) && exchange.target().equals(RestRoute.READY.path)) {
+                exchange.respond(readiness(exchange));
+                return;
+            }
             browsers.check(exchange);
             RequestTarget target = RequestTarget.parse(exchange.target());
             List<RestRoute> routes = RestRoute.at(target.path());
             for (RestRoute route : routes) {
-                if (route.method.equals(exchange.method())) {
+                if (route.accepts(exchange.method()) || (route == RestRoute.WEB_HOOK && isHandshake(exchange))) {
                     run(exchange, RestRequest.of(route, target, exchange));
                     return;
                 }
@@ -74,8 +91,25 @@ public final class RestApi implements RestPort.Handler {
         }
     }
 
+    /** A load balancer has no credentials, and may send any Host header. */
+    private RestResponse readiness(RestExchange exchange) throws IOException, ProblemException {
+        byte[] _ = readBody(exchange, RestRoute.READY);
+        return whyNotReady
+                .get()
+                .map(reason -> ProblemException.of(ServiceException.unavailable(reason))
+                        .response())
+                .orElse(RestResponse.of(200, "text/plain", "ok\n"));
+    }
+
+    /** Before it delivers anything, a sender of CloudEvents asks whether the URL wants its events. */
+    private static boolean isHandshake(RestExchange exchange) {
+        return exchange.method().equals("OPTIONS") && exchange.header("webhook-request-origin") != null;
+    }
+
     private static RestResponse otherMethod(RestExchange exchange, List<RestRoute> routes) {
-        String methods = routes.stream().map(route -> route.method).collect(Collectors.joining(", "));
+        String methods = routes.stream()
+                .map(route -> route.method.equals("GET") ? "GET, HEAD" : route.method)
+                .collect(Collectors.joining(", "));
         if (exchange.method().equals("OPTIONS")) {
             return BrowserPolicy.preflight(exchange, methods);
         }
@@ -90,28 +124,68 @@ public final class RestApi implements RestPort.Handler {
         RestRoute route = request.route();
         try {
             CallContext call = authenticate(exchange, request);
-            call.authorize(route.operation, request.log()); // before the body takes any memory
+            // Before the body takes any memory. The partitions of a new topic may be all that the caller may create.
+            if (route != RestRoute.CREATE_LOG || !call.may(route.operation, request.log() + "/0")) {
+                call.authorize(route.operation, request.log());
+            }
             byte[] body = readBody(exchange, route);
-            if (route.isChange()) {
-                exchange.respond(changes.run(call, exchange.address(), request, body, new LeaderWait(exchange)));
+            if (route == RestRoute.APPEND) {
+                WebHookDelivery.refuseAtOtherRoute(service.topics().knownWebHook(request.log()), exchange);
+            }
+            if (isHandshake(exchange)) {
+                exchange.respond(new RestResponse(
+                        200, Map.of("allow", "POST", "webhook-allowed-origin", "*", "webhook-allowed-rate", "*"), ""));
+            } else if (route.isChange()) {
+                RestRequest change = route == RestRoute.WEB_HOOK
+                        ? request.with(WebHookDelivery.headersOf(exchange, urlToken(exchange, request)))
+                        : request;
+                exchange.respond(changes.run(call, exchange.address(), change, body, new LeaderWait(exchange)));
             } else {
                 read(call, request, exchange);
             }
         } catch (ServiceException | ProblemException e) {
+            RestResponse response = ProblemException.of(e).response();
             if (route == RestRoute.TAIL) {
                 EventFraming.fail(exchange, ProblemException.of(e));
+            } else if (route == RestRoute.WEB_HOOK && response.status() == 401) {
+                // Some senders use the password in their URL only after this challenge.
+                exchange.respond(response.with("www-authenticate", "Basic realm=\"walnut\""));
             } else {
-                exchange.respond(ProblemException.of(e).response());
+                exchange.respond(response);
             }
+        }
+    }
+
+    /** Returns the token that was part of the URL, as a parameter or, for a web hook, as the password. Empty if there is none. */
+    private static String urlToken(RestExchange exchange, RestRequest request) {
+        String header = Objects.requireNonNullElse(exchange.header("authorization"), "");
+        if (request.has("access_token")
+                || request.route() != RestRoute.WEB_HOOK
+                || !header.regionMatches(true, 0, BASIC, 0, BASIC.length())) {
+            return request.text("access_token");
+        }
+        try {
+            String pair = new String(
+                    Base64.getDecoder().decode(header.substring(BASIC.length()).strip()), StandardCharsets.UTF_8);
+            return pair.substring(pair.indexOf(':') + 1);
+        } catch (IllegalArgumentException e) {
+            return "";
         }
     }
 
     private CallContext authenticate(RestExchange exchange, RestRequest request) throws ServiceException {
         String name = request.route().toString();
-        boolean inUrl = usesTls && request.has("access_token");
+        String token = urlToken(exchange, request);
+        boolean inUrl = usesTls && (request.has("access_token") || !token.isEmpty());
         try {
-            Caller caller = exchange.authenticate(
-                    inUrl ? "Bearer " + request.text("access_token") : exchange.header("authorization"));
+            Caller caller = exchange.authenticate(inUrl ? "Bearer " + token : exchange.header("authorization"));
+            if (request.route() == RestRoute.WEB_HOOK) {
+                if (inUrl && !caller.isWebHookSender()) {
+                    throw new AccessRefusedException(
+                            "a token in the URL of a web hook must belong to a client that has only the permission 'webhook', because URLs are logged; send other tokens as 'Authorization: Bearer'");
+                }
+                return new CallContext(name, caller, exchange, OptionalLong.empty(), Environment.system()).asWebHook();
+            }
             if (inUrl
                     && caller.tokenLifetime()
                             .filter(left -> left.compareTo(MAX_URL_TOKEN_LIFETIME) <= 0)
@@ -127,13 +201,6 @@ public final class RestApi implements RestPort.Handler {
     }
 
     private static byte[] readBody(RestExchange exchange, RestRoute route) throws IOException, ProblemException {
-        String encoding = exchange.header("content-encoding");
-        if (encoding != null && !encoding.equalsIgnoreCase("identity")) {
-            throw new ProblemException(
-                    ProblemException.Kind.UNSUPPORTED_MEDIA_TYPE,
-                    "the body has the Content-Encoding " + quoted(encoding)
-                            + "; send it uncompressed, and without that header");
-        }
         byte[] body = exchange.readBody();
         if (body.length > 0 && !route.takesBody()) {
             throw invalid(route + " takes no body; put its parameters into the query of the URL");

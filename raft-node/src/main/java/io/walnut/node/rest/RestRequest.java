@@ -3,12 +3,18 @@ package io.walnut.node.rest;
 import static io.walnut.node.rest.wire.ProblemException.invalid;
 import static io.walnut.node.web.RequestText.quoted;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.walnut.node.rest.wire.ProblemException;
 import io.walnut.node.rest.wire.RestExchange;
 import io.walnut.node.service.Consistency;
+import io.walnut.node.service.OffsetSpec;
+import io.walnut.node.service.ReadFilter;
+import io.walnut.node.service.TopicName;
+import io.walnut.node.service.TopicPosition;
 import io.walnut.node.web.RequestText;
 import io.walnut.wal.logs.LogName;
+import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -17,6 +23,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a request asks for, apart from its body.
@@ -42,7 +50,9 @@ record RestRequest(RestRoute route, String log, Map<String, String> arguments) {
             String name = header.toLowerCase(Locale.ROOT);
             if (known.contains(name)) {
                 arguments.put(name, Objects.requireNonNull(exchange.header(name)));
-            } else if (route.isChange() && CONDITION.matcher(name).matches()) {
+            } else if (route.isChange()
+                    && route != RestRoute.WEB_HOOK
+                    && CONDITION.matcher(name).matches()) {
                 throw unknown("header", header, known);
             }
         }
@@ -56,6 +66,60 @@ record RestRequest(RestRoute route, String log, Map<String, String> arguments) {
 
     static ProblemException unknown(String kind, String name, List<String> known) {
         return invalid(RequestText.unknown(kind, name, known));
+    }
+
+    /** Returns a copy with further arguments, and without the access token. */
+    RestRequest with(Map<String, String> more) {
+        Map<String, String> all = new HashMap<>(arguments);
+        all.putAll(more);
+        all.remove("access_token");
+        return new RestRequest(route, log, Map.copyOf(all));
+    }
+
+    TopicName topic() {
+        return TopicName.of(log);
+    }
+
+    /** Throws if the request has more than one of these parameters. */
+    void requireAtMostOne(String... names) throws ProblemException {
+        List<String> given = Stream.of(names).filter(this::has).toList();
+        if (given.size() > 1) {
+            throw invalid("the parameters " + String.join(" and ", given) + " exclude each other; give only one");
+        }
+    }
+
+    OffsetSpec time(String name) throws ProblemException {
+        // An unescaped plus sign arrives as a space.
+        return new OffsetSpec.Time(RecordLine.time(name, required(name).replaceFirst(" (\\d\\d:?\\d\\d)$", "+$1")));
+    }
+
+    static OffsetSpec position(String name, String text) throws ProblemException {
+        return new OffsetSpec.Resume(
+                TopicPosition.parse(text)
+                        .orElseThrow(
+                                () -> invalid(
+                                        name + " is " + quoted(text)
+                                                + "; expected a position from an earlier response, such as 1:42. To start at an offset, use the parameter 'from'")));
+    }
+
+    /** Returns the filter of a read, or null if it has none. */
+    @Nullable
+    ReadFilter filter() throws ProblemException {
+        List<ReadFilter.RequiredHeader> headers = List.of();
+        if (has("header")) {
+            String[] sides = text("header").split("=", 2);
+            if (sides.length < 2) {
+                throw invalid("header is " + quoted(text("header")) + "; expected NAME=VALUE");
+            }
+            headers = List.of(new ReadFilter.RequiredHeader(
+                    new String(sides[0].getBytes(ISO_8859_1), UTF_8), ISO_8859_1.encode(sides[1])));
+        }
+        return has("key") || has("key_prefix") || has("header")
+                ? new ReadFilter(
+                        has("key") ? ByteBuffer.wrap(bytes("key")) : null,
+                        has("key_prefix") ? ByteBuffer.wrap(bytes("key_prefix")) : null,
+                        headers)
+                : null;
     }
 
     boolean has(String name) {

@@ -4,33 +4,48 @@ import static io.walnut.node.web.RequestText.quoted;
 
 import io.walnut.node.rest.wire.ProblemException;
 import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.WebHook;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** The requests that the port accepts. The name of a log comes last in a path, because it may contain slashes. */
 enum RestRoute {
-    LIST_LOGS("GET", "/v1/logs", ServiceOperation.LIST, "prefix after limit consistency", ""),
+    LIST_LOGS("GET", "/v1/logs", ServiceOperation.LIST, "prefix after limit topics consistency", ""),
     DESCRIBE_LOG("GET", "/v1/logs/", ServiceOperation.DESCRIBE, "consistency", ""),
     CREATE_LOG("PUT", "/v1/logs/", ServiceOperation.CREATE, "", "content-type"),
+    ALTER_LOG("PATCH", "/v1/logs/", ServiceOperation.DESCRIBE, "", "content-type"),
+    DELETE_LOG("DELETE", "/v1/logs/", ServiceOperation.DELETE, "", ""),
     APPEND(
             "POST",
             "/v1/records/",
             ServiceOperation.APPEND,
             "key format",
             "content-type traceparent idempotency-key walnut-expected-offset walnut-expected-key-offset walnut-writer-epoch"),
-    READ("GET", "/v1/records/", ServiceOperation.READ, "from last cursor limit consistency", ""),
+    APPEND_BATCH("POST", "/v1/batches/", ServiceOperation.APPEND, "key", APPEND.headers),
+    WEB_HOOK("POST", "/v1/hooks/", ServiceOperation.APPEND, "access_token", "content-type traceparent idempotency-key"),
+    READ(
+            "GET",
+            "/v1/records/",
+            ServiceOperation.READ,
+            "from last time cursor position key key_prefix header limit wait_ms consistency",
+            ""),
+    TRIM("DELETE", "/v1/records/", ServiceOperation.TRIM, "before before_time", ""),
+    FIND_OFFSETS("GET", "/v1/offsets/", ServiceOperation.READ, "time consistency", ""),
     TAIL(
             "GET",
             "/v1/tail/",
             ServiceOperation.READ,
-            "from last cursor last_event_id consistency access_token",
+            "from last time cursor position key key_prefix header last_event_id consistency access_token",
             "last-event-id"),
     GET_KEY("GET", "/v1/keys/", ServiceOperation.READ, "key consistency", ""),
     GET_CURSOR("GET", "/v1/cursors/", ServiceOperation.DESCRIBE, "cursor consistency", ""),
-    COMMIT_CURSOR("PUT", "/v1/cursors/", ServiceOperation.MOVE_CURSOR, "cursor offset", "walnut-expected-offset"),
+    COMMIT_CURSOR(
+            "PUT", "/v1/cursors/", ServiceOperation.MOVE_CURSOR, "cursor offset position", "walnut-expected-offset"),
     REMOVE_CURSOR("DELETE", "/v1/cursors/", ServiceOperation.REMOVE_CURSOR, "cursor", "walnut-expected-offset"),
-    GET_OPENAPI("GET", "/v1/openapi.yaml", ServiceOperation.STATUS, "", "");
+    GET_OPENAPI("GET", "/v1/openapi.yaml", ServiceOperation.STATUS, "", ""),
+    /** Needs no permission. */
+    READY("GET", "/readyz", ServiceOperation.STATUS, "", "");
 
     final String method;
 
@@ -86,6 +101,17 @@ enum RestRoute {
 
     boolean takesBody() {
         return headers().contains("content-type");
+    }
+
+    boolean accepts(String requestMethod) {
+        return method.equals(requestMethod) || (method.equals("GET") && requestMethod.equals("HEAD"));
+    }
+
+    /** Returns whether a request of this route can have an argument. */
+    boolean knows(String argument) {
+        return parameters().contains(argument)
+                || headers().contains(argument)
+                || (this == WEB_HOOK && argument.startsWith(WebHook.HEADER));
     }
 
     boolean isChange() {

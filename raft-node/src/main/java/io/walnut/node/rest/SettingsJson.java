@@ -1,82 +1,97 @@
 package io.walnut.node.rest;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
 import io.walnut.node.rest.wire.ProblemException;
-import io.walnut.node.service.LogDescription;
+import io.walnut.node.service.SettingValues;
+import io.walnut.node.service.WebHook;
+import io.walnut.node.web.LogFields;
+import io.walnut.node.web.RequestText;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.command.LogSeries;
+import java.io.IOException;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 
-/** The settings of a log as a JSON object. A field has the name of its {@link Setting} in lower case. */
-final class SettingsJson {
-    static final List<String> FIELDS =
-            Stream.of(Setting.values()).map(SettingsJson::field).toList();
+/**
+ * The body of a request that creates or changes a log.
+ *
+ * @param partitions 0 if the body has none
+ */
+record SettingsJson(Map<Setting, Long> values, WebHook webHook, int partitions) {
+    static final List<String> FIELDS = Stream.of(
+                    Stream.of(Setting.values()).map(SettingValues::name),
+                    Stream.of(WebHook.Field.values()).map(WebHook.Field::toString),
+                    Stream.of("partitions"))
+            .flatMap(names -> names)
+            .toList();
 
-    /** By their numbers. */
-    private static final List<String> CODECS = List.of("none", "lz4", "zstd");
+    /** Besides 0: the forms of the command line's output and options, and of Kafka. */
+    private static final Set<String> NO_LIMIT = Set.of("null", "none", "-1");
 
-    private SettingsJson() {}
-
-    static String field(Setting setting) {
-        return setting.name().toLowerCase(Locale.ROOT);
-    }
-
-    static Map<Setting, Long> parse(String text) throws ProblemException {
-        Map<Setting, Long> settings = new EnumMap<>(Setting.class);
+    static SettingsJson parse(String text) throws ProblemException {
+        Map<Setting, Long> values = new EnumMap<>(Setting.class);
+        Map<WebHook.Field, String> webHook = new EnumMap<>(WebHook.Field.class);
+        int[] partitions = {0};
         if (!text.isBlank()) {
             JsonText.parse(
                     text,
                     parser -> JsonText.eachField(parser, FIELDS, name -> {
-                        Setting setting = Setting.valueOf(name.toUpperCase(Locale.ROOT));
-                        settings.put(
-                                setting,
-                                switch (setting) {
-                                    case COMPACT_BY_KEY -> JsonText.bool(parser, name) ? 1L : 0L;
-                                    case COMPRESSION -> codec(parser.getText());
-                                    default -> RestRequest.parseNumber(name, parser.getText(), 0, Long.MAX_VALUE);
-                                });
+                        if (name.equals("partitions")) {
+                            partitions[0] =
+                                    (int) RestRequest.parseNumber(name, parser.getText(), 1, LogSeries.MAX_LOGS);
+                        } else if (name.startsWith("webhook_")) {
+                            webHook.put(
+                                    WebHook.Field.valueOf(
+                                            name.substring("webhook_".length()).toUpperCase(Locale.ROOT)),
+                                    list(parser, name));
+                        } else {
+                            Setting setting = Setting.valueOf(name.toUpperCase(Locale.ROOT));
+                            values.put(setting, value(parser, setting, name));
+                        }
                     }));
         }
-        return settings;
+        return new SettingsJson(values, new WebHook(webHook), partitions[0]);
     }
 
-    private static long codec(String name) throws ProblemException {
-        if (!CODECS.contains(name)) {
-            throw RestRequest.unknown("compression", name, CODECS);
-        }
-        return CODECS.indexOf(name);
-    }
-
-    static void put(LogDescription log, ObjectNode json) {
-        for (Setting setting : Setting.values()) {
-            long value = valueOf(setting, log);
-            switch (setting) {
-                case COMPACT_BY_KEY -> json.put(field(setting), value != 0);
-                case COMPRESSION -> json.put(field(setting), CODECS.get((int) value));
-                default -> json.put(field(setting), value);
-            }
-        }
-    }
-
-    static long valueOf(Setting setting, LogDescription log) {
+    private static long value(JsonParser parser, Setting setting, String name) throws IOException, ProblemException {
+        String text = parser.getText();
         return switch (setting) {
-            case MAX_AGE_MS -> log.details().settings().maxAgeMs();
-            case MAX_RECORDS -> log.details().settings().maxRecords();
-            case MAX_BYTES -> log.details().settings().maxBytes();
-            case IDLE_SEAL_MS -> log.details().settings().idleSealMs();
-            case COMPACT_BY_KEY -> log.policy().compactByKey() ? 1 : 0;
-            case KEEP_DELETES_MS -> log.policy().keepDeletesMs();
-            case COMPRESSION -> log.policy().codec();
-            case MAX_RECORD_BYTES -> log.policy().maxRecordBytes();
-            case MAX_BYTES_PER_SECOND -> log.policy().maxBytesPerSecond();
-            case MAX_APPENDS_PER_SECOND -> log.policy().maxAppendsPerSecond();
-            case MIN_COMPACTION_LAG_MS -> log.policy().minCompactionLagMs();
-            case KEEP_LOCAL_MS -> log.policy().keepLocalMs();
-            case KEEP_LOCAL_BYTES -> log.policy().keepLocalBytes();
-            case IDEMPOTENCY_WINDOW_MS -> log.policy().idempotencyWindowMs();
+            case COMPACT_BY_KEY -> JsonText.bool(parser, name) ? 1 : 0;
+            case COMPRESSION -> {
+                if (!LogFields.CODECS.contains(text)) {
+                    throw RestRequest.unknown("compression", text, LogFields.CODECS);
+                }
+                yield LogFields.CODECS.indexOf(text);
+            }
+            default -> NO_LIMIT.contains(text) ? 0 : RestRequest.parseNumber(name, text, 0, Long.MAX_VALUE);
         };
+    }
+
+    private static String list(JsonParser parser, String name) throws IOException, ProblemException {
+        if (parser.currentToken() == JsonToken.VALUE_NULL) {
+            return "";
+        }
+        if (parser.currentToken() != JsonToken.VALUE_STRING) {
+            throw ProblemException.invalid(name + " is " + RequestText.quoted(parser.getText())
+                    + "; expected one string, with commas between its items");
+        }
+        return parser.getText();
+    }
+
+    boolean changesSettings() {
+        return !values.isEmpty() || !webHook.values().isEmpty();
+    }
+
+    /** Returns the text for the audit log. */
+    @Override
+    public String toString() {
+        return values.toString().toLowerCase(Locale.ROOT)
+                + (webHook.values().isEmpty() ? "" : " " + new EnumMap<>(webHook.values()))
+                + (partitions == 0 ? "" : " partitions=" + partitions);
     }
 }

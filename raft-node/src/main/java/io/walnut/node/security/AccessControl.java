@@ -38,6 +38,7 @@ public final class AccessControl implements AutoCloseable {
     private final String nodeId;
     private volatile Supplier<List<String>> members;
     private volatile Predicate<String> joining = _ -> false;
+    volatile TopicView topics = TopicView.NONE;
     private final @Nullable Reloading<Certificates> certificates;
     private final @Nullable Reloading<AccessRules> rules;
     private final AccessCopies copies;
@@ -339,6 +340,11 @@ public final class AccessControl implements AutoCloseable {
     public void admit(Supplier<List<String>> current, Predicate<String> mayHaveJoined) {
         members = current;
         joining = mayHaveJoined;
+    }
+
+    /** From now on, a permission on a topic covers its partitions. */
+    public void useTopics(TopicView view) {
+        topics = view;
     }
 
     /** Throws unless the owner of a certificate is the member with this id. */

@@ -173,7 +173,9 @@ public final class AccessFile {
         }
         List<AccessRules.Grant> given = new ArrayList<>();
         if (permissions.stream().anyMatch(Permission::isOnLogs)) {
-            permissions.addAll(List.of(Permission.DESCRIBE, Permission.STATUS));
+            if (!permissions.equals(Set.of(Permission.WEBHOOK))) {
+                permissions.addAll(List.of(Permission.DESCRIBE, Permission.STATUS));
+            }
             for (Found logs : entry.all("logs")) {
                 given.add(new AccessRules.Grant(scope(logs), permissions));
             }

@@ -43,6 +43,12 @@ record AccessRules(
         return !who.equals(Principal.ANYONE) && allows(Principal.ANYONE, permission, log);
     }
 
+    boolean allowsOnlyWebHooks(Principal who) {
+        List<Grant> given = grants.getOrDefault(who, List.of());
+        return !given.isEmpty()
+                && given.stream().allMatch(grant -> grant.permissions.equals(Set.of(Permission.WEBHOOK)));
+    }
+
     Stream<Scope> visibleTo(Principal who) {
         return Stream.of(who, Principal.ANYONE)
                 .flatMap(each -> grants.getOrDefault(each, List.of()).stream())

@@ -3,6 +3,7 @@ package io.walnut.node.security;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -78,7 +79,30 @@ public final class Caller {
         }
         return access.allowsEverything(who)
                 || (who.role() == Principal.Role.PEER && permission == Permission.STATUS)
-                || access.rules().allows(who, permission, log);
+                || access.rules().allows(who, permission, log)
+                || (permission.isOnLogs() && mayThroughTopic(permission, log));
+    }
+
+    /** A rule for partition 0 lets a caller use the topic's name. The operation then checks each partition that it touches. */
+    private boolean mayThroughTopic(Permission permission, String name) {
+        AccessRules rules = access.rules();
+        return (permission != Permission.CREATE
+                        && rules.allows(who, permission, name + "/0")
+                        && access.topics.partitions(name) > 0)
+                || access.topics
+                        .governingTopic(name)
+                        .filter(topic -> rules.allows(who, permission, topic))
+                        .isPresent();
+    }
+
+    /** Returns whether the caller may deliver web hooks, and do nothing that a caller without credentials may not. */
+    public boolean isWebHookSender() {
+        return !access.allowsEverything(who) && access.rules().allowsOnlyWebHooks(who);
+    }
+
+    public boolean seesSomeLog() {
+        return access.allowsEverything(who)
+                || access.rules().visibleTo(who).findAny().isPresent();
     }
 
     public void require(Permission permission, String log) throws AccessRefusedException {
@@ -88,7 +112,7 @@ public final class Caller {
     }
 
     public void requireSomeLog() throws AccessRefusedException {
-        if (visible("").isEmpty()) {
+        if (!seesSomeLog()) {
             throw lacks(Permission.STATUS, "");
         }
     }
@@ -123,6 +147,13 @@ public final class Caller {
                 prefix,
                 access.allowsEverything(who)
                         ? Stream.of(Scope.ALL)
-                        : access.rules().visibleTo(who));
+                        : access.rules().visibleTo(who).flatMap(this::withPartitions));
+    }
+
+    private Stream<Scope> withPartitions(Scope scope) {
+        int partitions = scope.isPrefix() ? 0 : access.topics.partitions(scope.name());
+        return partitions == 0
+                ? Stream.of(scope)
+                : IntStream.range(0, partitions).mapToObj(number -> new Scope(scope.name() + "/" + number, false));
     }
 }

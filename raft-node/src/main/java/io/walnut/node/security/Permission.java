@@ -13,6 +13,8 @@ public enum Permission {
     ALTER,
     TRIM,
     DELETE,
+    /** Deliver web hooks. Unlike the other permissions on logs, it includes no other one. */
+    WEBHOOK,
     METRICS,
     /** Operate the cluster. Comes with the role admin, and cannot be granted. */
     ADMIN,

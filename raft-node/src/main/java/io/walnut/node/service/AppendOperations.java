@@ -40,9 +40,6 @@ public final class AppendOperations {
     /** The limit for the batches and cursor moves of an atomic append. */
     private static final int MAX_PARTS = 4096;
 
-    /** The encoded size of a cursor move, without the name of the cursor. */
-    private static final int MOVE_BYTES = 34;
-
     /** How often the keys of a request are looked up, if concurrent appends keep making the result stale. */
     private static final int MAX_LOOKUPS = 8;
 
@@ -54,7 +51,7 @@ public final class AppendOperations {
     private final LogLookup lookup;
     private final BoundedWait wait;
     private final Quotas quotas;
-    private final KeyLookups keys;
+    final KeyLookups keys;
     private final NodeConfig.Limits limits;
     private final long timeoutNanos;
     private final NodeMetrics metrics;
@@ -282,7 +279,8 @@ public final class AppendOperations {
         }
         Set<String> names = new HashSet<>();
         long bytes = updates.stream()
-                .mapToLong(update -> MOVE_BYTES + update.cursor().length())
+                .mapToLong(
+                        update -> CursorOperations.MOVE_BYTES + update.cursor().length())
                 .sum();
         for (NewBatch batch : batches) {
             if ((batch.producer() == null) != (batches.getFirst().producer() == null)) {

@@ -3,6 +3,7 @@ package io.walnut.node.service;
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.AuditLog;
 import io.walnut.node.security.Caller;
+import io.walnut.node.security.Permission;
 import io.walnut.node.security.Principal;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.task.Environment;
@@ -30,6 +31,7 @@ public final class CallContext {
     private final Source source;
     private final OptionalLong deadlineNanos;
     private final Supplier<String> request;
+    private final boolean webHook;
 
     /** Computed on first use. Several threads may compute it, with the same result. */
     private @Nullable String quotaName;
@@ -59,7 +61,7 @@ public final class CallContext {
      * @param deadlineNanos when the caller stops waiting, as a value of {@link System#nanoTime}
      */
     public CallContext(String name, Caller caller, Source source, OptionalLong deadlineNanos, Environment environment) {
-        this(name, caller, source, deadlineNanos, () -> "", environment);
+        this(name, caller, source, deadlineNanos, () -> "", false, environment);
     }
 
     private CallContext(
@@ -68,6 +70,7 @@ public final class CallContext {
             Source source,
             OptionalLong deadlineNanos,
             Supplier<String> request,
+            boolean webHook,
             Environment environment) {
         this.environment = environment;
         this.name = name;
@@ -75,11 +78,17 @@ public final class CallContext {
         this.source = source;
         this.deadlineNanos = deadlineNanos;
         this.request = request;
+        this.webHook = webHook;
     }
 
     /** Returns a copy that has a description of the request for the audit log. The text must not contain records. */
     public CallContext withRequest(Supplier<String> description) {
-        return new CallContext(name, caller, source, deadlineNanos, description, environment);
+        return new CallContext(name, caller, source, deadlineNanos, description, webHook, environment);
+    }
+
+    /** Returns a copy for which the permission {@code webhook} is enough to append. */
+    public CallContext asWebHook() {
+        return new CallContext(name, caller, source, deadlineNanos, request, true, environment);
     }
 
     /** Returns a copy whose deadline is at most this far away, for a protocol whose requests have none. */
@@ -90,6 +99,7 @@ public final class CallContext {
                 source,
                 OptionalLong.of(environment.nanoTime() + Math.min(timeout.toNanos(), remainingNanos())),
                 request,
+                webHook,
                 environment);
     }
 
@@ -126,9 +136,12 @@ public final class CallContext {
 
     /** Returns whether {@link #authorize} would find the permission. Records no refusal. */
     public boolean may(ServiceOperation operation, String log) {
-        return operation == ServiceOperation.LIST
-                ? !caller.visible("").isEmpty()
-                : caller.may(operation.permissionOn(log), log);
+        return operation == ServiceOperation.LIST ? caller.seesSomeLog() : caller.may(permission(operation, log), log);
+    }
+
+    private Permission permission(ServiceOperation operation, String log) {
+        Permission usual = operation.permissionOn(log);
+        return webHook && usual == Permission.APPEND && !caller.may(usual, log) ? Permission.WEBHOOK : usual;
     }
 
     /**
@@ -143,7 +156,7 @@ public final class CallContext {
             if (operation == ServiceOperation.LIST) {
                 caller.requireSomeLog();
             } else {
-                caller.require(operation.permissionOn(log), log);
+                caller.require(permission(operation, log), log);
             }
         } catch (AccessRefusedException e) {
             throw ServiceException.accessRefused(e, source.refused(name, e));

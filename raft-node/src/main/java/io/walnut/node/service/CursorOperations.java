@@ -4,6 +4,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
@@ -11,13 +12,27 @@ import java.util.List;
 public final class CursorOperations {
     private static final int MAX_OWNER_BYTES = 255;
 
+    /** The encoded size of a cursor move, without the name of the cursor. */
+    static final int MOVE_BYTES = 34;
+
     private final LogReplica replica;
     private final LogLeader leader;
     private final LogLookup lookup;
     private final BoundedWait wait;
     private final CallRunner calls;
+    private final TopicOperations topics;
+    private final int entryBytes;
 
-    CursorOperations(LogReplica replica, LogLeader leader, LogLookup lookup, BoundedWait wait, CallRunner calls) {
+    CursorOperations(
+            LogReplica replica,
+            LogLeader leader,
+            LogLookup lookup,
+            BoundedWait wait,
+            CallRunner calls,
+            TopicOperations topics,
+            int entryBytes) {
+        this.topics = topics;
+        this.entryBytes = entryBytes;
         this.replica = replica;
         this.leader = leader;
         this.lookup = lookup;
@@ -40,6 +55,60 @@ public final class CursorOperations {
             LogInfo log = lookup.atLeader(call, update.log(), logId);
             return move(call, log, update.toRemoval(log));
         });
+    }
+
+    /** Sets a cursor in each partition of a topic. */
+    public void commit(CallContext call, String name, String cursor, OffsetSpec target) throws ServiceException {
+        leader.requireLeader();
+        LogSeries series = topics.find(call, ServiceOperation.MOVE_CURSOR, TopicName.of(name), Consistency.COMMITTED);
+        moveAll(
+                call,
+                cursor,
+                topics.offsets(call, ServiceOperation.MOVE_CURSOR, series, target, Consistency.COMMITTED));
+    }
+
+    /** Removes a cursor from each partition of a topic. */
+    public void remove(CallContext call, String name, String cursor) throws ServiceException {
+        boolean _ = calls.run(call, ServiceOperation.REMOVE_CURSOR, name, () -> {
+            removeAll(
+                    call,
+                    cursor,
+                    lookup.logs(
+                            call, ServiceOperation.REMOVE_CURSOR, lookup.resolveAtLeader(call, TopicName.of(name))));
+            return true;
+        });
+    }
+
+    void moveAll(CallContext call, String cursor, List<LogOffset> targets) throws ServiceException {
+        for (LogOffset target : targets) {
+            lookup.requireReadable(call, target.log(), target.offset());
+        }
+        applyAll(call, cursor, targets);
+    }
+
+    void removeAll(CallContext call, String cursor, List<LogInfo> logs) throws ServiceException {
+        applyAll(
+                call,
+                cursor,
+                logs.stream().map(log -> new LogOffset(log, Command.NO_CURSOR)).toList());
+    }
+
+    /** Atomic for as many logs as a {@link TopicScan} reads, unless {@code limits.entry-size} is very small. */
+    private void applyAll(CallContext call, String cursor, List<LogOffset> targets) throws ServiceException {
+        ArgumentChecks.checkCursorName(cursor);
+        int perEntry = Math.clamp(entryBytes / (MOVE_BYTES + cursor.length()), 1, TopicScan.MAX_PARTITIONS);
+        for (int done = 0; done < targets.size(); done += perEntry) {
+            List<Command.CursorMove> moves = targets.subList(done, Math.min(targets.size(), done + perEntry)).stream()
+                    .map(each -> new Command.CursorMove(
+                            each.log().id(), cursor, Command.ANY_OFFSET, each.offset(), Command.NO_EPOCH))
+                    .toList();
+            try {
+                Result _ =
+                        wait.forChange(call, leader.apply(new Command.Transaction(leader.nowMs(), List.of(), moves)));
+            } catch (ServiceException e) {
+                throw done > 0 ? e.afterPartialChange() : e;
+            }
+        }
     }
 
     private LogInfo move(CallContext call, LogInfo log, Command.CursorMove move) throws ServiceException {

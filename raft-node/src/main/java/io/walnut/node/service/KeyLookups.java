@@ -16,6 +16,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.stream.LongStream;
@@ -52,7 +53,7 @@ final class KeyLookups {
         if (!policy.compactByKey()) {
             throw ServiceException.invalid(
                     "log '" + log.name()
-                            + "' is not compacted by key, so its keys are not indexed; turn that setting on (which removes all but the newest record of each key), or read with a key filter");
+                            + "' is not compacted by key, so its keys are not indexed; turn that setting on (which removes all but the newest record of each key), or read the log with a filter for the key");
         }
     }
 
@@ -69,7 +70,9 @@ final class KeyLookups {
         return new KeyChecks(
                 policy.compactByKey() ? fingerprints(log, records, batch.count()) : null,
                 condition,
-                idempotencyKey == null ? null : idempotency(call, log, idempotencyKey, records));
+                idempotencyKey == null
+                        ? null
+                        : idempotency(call, log, idempotencyKey, contentHash(batch.keys(), records)));
     }
 
     private KeyChecks.Condition condition(CallContext call, LogInfo log, ByteBuffer key, long expectedOffset)
@@ -120,14 +123,20 @@ final class KeyLookups {
         return Math.floorMod(log.id(), SLOTS);
     }
 
-    private KeyChecks.Idempotency idempotency(CallContext call, LogInfo log, String key, ByteBuffer records)
+    /** Returns whether a log would take a batch with an idempotency key for a repeat. */
+    boolean isRepeat(CallContext call, LogInfo log, NewBatch batch) throws ServiceException {
+        String key = Objects.requireNonNull(batch.keys().idempotencyKey());
+        return replica.isRepeat(
+                idempotency(call, log, key, contentHash(batch.keys(), batch.records())), leader.nowMs());
+    }
+
+    private KeyChecks.Idempotency idempotency(CallContext call, LogInfo log, String key, long contentHash)
             throws ServiceException {
         byte[] text = key.getBytes(StandardCharsets.UTF_8);
         if (text.length == 0 || text.length > MAX_IDEMPOTENCY_KEY_BYTES) {
             throw ServiceException.invalid("the idempotency key has " + text.length + " bytes; expected 1 to "
                     + MAX_IDEMPOTENCY_KEY_BYTES + ", such as the id of a request");
         }
-        long contentHash = contentHash(records);
         leader.requireStateVersion(StateVersion.KEY_CHECKS);
         KeyHash id = KeyHash.of(ByteBuffer.allocate(Long.BYTES + text.length)
                 .putLong(log.id())
@@ -144,7 +153,10 @@ final class KeyLookups {
     }
 
     /** Hashes the fields rather than the bytes, because clients may encode the same records differently. The result is stored. */
-    private static long contentHash(ByteBuffer records) throws ServiceException {
+    private static long contentHash(NewBatch.Keys keys, ByteBuffer records) throws ServiceException {
+        if (keys.anyRecords()) {
+            return 0;
+        }
         MessageDigest digest = KeyHash.newDigest();
         try {
             for (BatchView record = new BatchView().over(records); record.next(); ) {

@@ -3,9 +3,7 @@ package io.walnut.node.service;
 import io.walnut.node.security.Scope;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
-import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
@@ -15,6 +13,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
@@ -26,14 +26,27 @@ import java.util.stream.Stream;
  */
 public final class LogCatalog {
     private static final int PAGE = 1_000;
+    private static final int CONCURRENT_TRIMS = 64;
 
     private final LogReplica replica;
     private final LogLeader leader;
     private final BoundedWait wait;
     private final Quotas quotas;
     private final PartitionGuard guard;
+    private final TopicNames names;
 
-    LogCatalog(LogReplica replica, LogLeader leader, BoundedWait wait, Quotas quotas, PartitionGuard guard) {
+    /** Kafka's settings and those for web hooks share the attributes of a log, so a change of either holds a lock until it is applied. */
+    private final List<ReentrantLock> attributeLocks =
+            Stream.generate(ReentrantLock::new).limit(256).toList();
+
+    LogCatalog(
+            LogReplica replica,
+            LogLeader leader,
+            BoundedWait wait,
+            Quotas quotas,
+            PartitionGuard guard,
+            TopicNames names) {
+        this.names = names;
         this.replica = replica;
         this.leader = leader;
         this.wait = wait;
@@ -69,26 +82,8 @@ public final class LogCatalog {
         return replica.find(logId);
     }
 
-    /**
-     * Counts the logs {@code name/0}, {@code name/1} and so on, in logarithmic time. If one of them was deleted on its own, the count may
-     * go beyond it.
-     */
-    public int countPartitions(String name) {
-        int last = -1;
-        int end = 0;
-        while (end < LogSeries.MAX_LOGS && find(name + "/" + end).isPresent()) {
-            last = end;
-            end = Math.clamp(2L * end, 1, LogSeries.MAX_LOGS);
-        }
-        while (end - last > 1) {
-            int middle = (last + end) >>> 1;
-            if (find(name + "/" + middle).isPresent()) {
-                last = middle;
-            } else {
-                end = middle;
-            }
-        }
-        return end;
+    public TopicNames names() {
+        return names;
     }
 
     /** Returns the logs of a scope, lazily and sorted by name. */
@@ -103,27 +98,9 @@ public final class LogCatalog {
                 .flatMap(List::stream);
     }
 
-    /** Returns the settings of a log for retention by age and size, compaction, archiving and compression; all 0 if the log is gone. */
-    public Map<Setting, Long> storageSettings(long logId) {
-        LogSettings retention = replica.settings(logId);
-        LogPolicy policy = replica.policy(logId);
-        return Map.of(
-                Setting.MAX_AGE_MS,
-                retention.maxAgeMs(),
-                Setting.MAX_BYTES,
-                retention.maxBytes(),
-                Setting.COMPACT_BY_KEY,
-                policy.compactByKey() ? 1L : 0L,
-                Setting.KEEP_DELETES_MS,
-                policy.keepDeletesMs(),
-                Setting.MIN_COMPACTION_LAG_MS,
-                policy.minCompactionLagMs(),
-                Setting.KEEP_LOCAL_MS,
-                policy.keepLocalMs(),
-                Setting.KEEP_LOCAL_BYTES,
-                policy.keepLocalBytes(),
-                Setting.COMPRESSION,
-                policy.codec());
+    /** Returns the settings of a log or a topic, in time linear in the number of partitions. */
+    public SettingValues.OfTopic settings(LogSeries series) {
+        return SettingValues.of(replica, series);
     }
 
     /** Returns when the state has a version with series. A new cluster may not have chosen its version yet. */
@@ -182,13 +159,29 @@ public final class LogCatalog {
                 () -> add(new Command.GrowSeries(leader.nowMs(), series, newCount)));
     }
 
-    /** Changes the given settings of all logs, and replaces the attributes of the first one. */
+    /** Changes the given settings of all logs, and replaces the attributes of the first one, apart from its settings for web hooks. */
     public void configure(CallContext call, LogSeries series, Map<Setting, Long> changes, String attributes)
             throws ServiceException {
-        LogInfo _ = change(call, ServiceOperation.ALTER, series, 0, () -> {
-            leader.checkConfigured(changes);
-            return leader.change(new Command.ConfigureSeries(series, changes, attributes));
-        });
+        configure(call, series, changes, before -> WebHook.in(before).applyTo(attributes));
+    }
+
+    void configure(CallContext call, LogSeries series, Map<Setting, Long> changes, UnaryOperator<String> attributes)
+            throws ServiceException {
+        ReentrantLock lock = attributeLocks.get(Math.floorMod(series.firstLogId(), attributeLocks.size()));
+        lock.lock(); // each holder waits for Raft only until append.timeout
+        try {
+            LogInfo _ = change(call, ServiceOperation.ALTER, series, 0, () -> {
+                leader.checkConfigured(changes);
+                String text = attributes.apply(replica.attributes(series.firstLogId()));
+                if (text.length() > LogSeries.MAX_ATTRIBUTE_BYTES) {
+                    throw ServiceException.invalid("Kafka's settings and those for web hooks take " + text.length()
+                            + " bytes; expected at most " + LogSeries.MAX_ATTRIBUTE_BYTES + ", so remove some");
+                }
+                return leader.change(new Command.ConfigureSeries(series, changes, text));
+            });
+        } finally {
+            lock.unlock();
+        }
     }
 
     public void delete(CallContext call, LogSeries series) throws ServiceException {
@@ -204,6 +197,27 @@ public final class LogCatalog {
                 ServiceOperation.TRIM,
                 log.name(),
                 () -> leader.change(new Command.Trim(log.name(), log.id(), beforeOffset)));
+    }
+
+    /** Removes the records of each log of a series below its offset. If this fails, some of the logs may have been trimmed. */
+    void trim(CallContext call, LogSeries series, List<LogOffset> offsets) throws ServiceException {
+        LogInfo _ = change(call, ServiceOperation.TRIM, series, 0, () -> {
+            List<LogOffset> due = offsets.stream()
+                    .filter(each -> each.offset() > each.log().startOffset())
+                    .toList();
+            for (int done = 0; done < due.size(); done += CONCURRENT_TRIMS) {
+                var trims = due.subList(done, Math.min(due.size(), done + CONCURRENT_TRIMS)).stream()
+                        .map(each -> leader.change(
+                                new Command.Trim(each.log().name(), each.log().id(), each.offset())))
+                        .toArray(CompletableFuture<?>[]::new);
+                try {
+                    wait.forChange(call, CompletableFuture.allOf(trims));
+                } catch (ServiceException e) {
+                    throw due.size() > 1 ? e.afterPartialChange() : e;
+                }
+            }
+            return CompletableFuture.completedFuture(offsets.getFirst().log());
+        });
     }
 
     private CompletableFuture<LogInfo> add(Command command) throws ServiceException {

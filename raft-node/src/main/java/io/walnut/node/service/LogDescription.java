@@ -2,9 +2,11 @@ package io.walnut.node.service;
 
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.state.CursorState;
 import java.util.List;
+import java.util.Map;
 
 /**
  * A log with its settings and cursors.
@@ -19,7 +21,11 @@ public record LogDescription(
         long compactedRecords,
         List<CursorLag> cursors,
         long stableOffset,
-        Extents archived) {
+        Extents archived,
+        WebHook webHook) {
+    public Map<Setting, Long> settings() {
+        return SettingValues.of(details.settings(), policy);
+    }
     /** A cursor, and the number of records that it has not passed. */
     public record CursorLag(String name, CursorState state, long lag) {}
 }

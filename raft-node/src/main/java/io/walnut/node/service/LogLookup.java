@@ -1,14 +1,15 @@
 package io.walnut.node.service;
 
-import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
 import java.io.UncheckedIOException;
-import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -24,6 +25,7 @@ final class LogLookup {
     private final LogReplica replica;
     private final LogLeader leader;
     private final BoundedWait wait;
+    private final TopicNames names;
 
     /** When the last successful read barrier began. */
     private volatile @Nullable Moment confirmed;
@@ -36,8 +38,9 @@ final class LogLookup {
         }
     }
 
-    LogLookup(LogReplica replica, LogLeader leader, BoundedWait wait) {
+    LogLookup(LogReplica replica, LogLeader leader, BoundedWait wait, TopicNames names) {
         this.environment = replica.environment();
+        this.names = names;
 
         this.replica = replica;
         this.leader = leader;
@@ -99,16 +102,49 @@ final class LogLookup {
         return log.orElseThrow(() -> logId == Command.ANY_LOG ? notFound(call, name) : ServiceException.deleted(name));
     }
 
-    /** The caller may have given the name of a Kafka topic instead of that of its partition. */
     private ServiceException notFound(CallContext call, String name) {
-        ServiceException missing = ServiceException.notFound(name);
-        String partition = name + "/0";
-        return call.may(ServiceOperation.DESCRIBE, partition)
-                        && replica.find(partition).isPresent()
-                ? ServiceException.of(
-                        missing.code(),
-                        missing.getMessage() + " (it has partitions, such as '" + partition + "'; name the right one)")
-                : missing;
+        int partitions = call.may(ServiceOperation.DESCRIBE, name + "/0") ? names.partitions(name) : 0;
+        return partitions > 0 ? new ServiceException.IsTopic(name, partitions) : ServiceException.notFound(name);
+    }
+
+    /** Returns the log or the partitions that a name stands for. */
+    LogSeries resolve(CallContext call, TopicName name, Consistency consistency) throws ServiceException {
+        ArgumentChecks.checkLogName(name.name());
+        barrier(call, consistency);
+        Optional<LogSeries> found = resolveLocally(name);
+        if (found.isEmpty() && consistency == Consistency.COMMITTED) {
+            catchUp(call, "does not know log '" + name.name() + "'");
+            found = resolveLocally(name);
+        }
+        return found.orElseThrow(() -> ServiceException.notFound(name.name()));
+    }
+
+    /** Returns the log or the partitions that are to be changed, if this node is the leader. */
+    LogSeries resolveAtLeader(CallContext call, TopicName name) throws ServiceException {
+        ArgumentChecks.checkLogName(name.name());
+        leader.requireLeader();
+        return resolve(call, name, Consistency.COMMITTED);
+    }
+
+    private Optional<LogSeries> resolveLocally(TopicName name) {
+        return (name.partitionsFirst() ? names.partitionsOf(name.name()) : Optional.<LogSeries>empty())
+                .or(() -> names.resolve(name.name()))
+                .filter(series -> name.firstLogId() == Command.ANY_LOG || series.firstLogId() == name.firstLogId());
+    }
+
+    /** Returns the logs of a series, if the caller may perform an operation on each of them. */
+    List<LogInfo> logs(CallContext call, ServiceOperation operation, LogSeries series) throws ServiceException {
+        LogCatalog.authorize(call, operation, series, 0);
+        List<LogInfo> logs = new ArrayList<>();
+        for (int number = 0; number < Math.max(1, series.count()); number++) {
+            logs.add(log(series, number));
+        }
+        return logs;
+    }
+
+    LogInfo log(LogSeries series, int number) throws ServiceException {
+        return findLocally(series.logName(number), number == 0 ? series.firstLogId() : Command.ANY_LOG)
+                .orElseThrow(() -> ServiceException.deleted(series.name()));
     }
 
     private Optional<LogInfo> findLocally(String name, long logId) {
@@ -129,19 +165,12 @@ final class LogLookup {
         return log;
     }
 
-    /** Returns the newest record of a key in a compacted log. */
-    Optional<RecordPage.Run> newestRecord(CallContext call, String name, ByteBuffer key, Consistency consistency)
-            throws ServiceException {
-        LogInfo log = find(call, name, Command.ANY_LOG, consistency);
+    /** Throws unless a log is compacted by key. */
+    void requireCompacted(CallContext call, LogInfo log, Consistency consistency) throws ServiceException {
         if (!replica.policy(log.id()).compactByKey() && consistency == Consistency.COMMITTED) {
-            catchUp(call, "does not know that log '" + name + "' is compacted");
+            catchUp(call, "does not know that log '" + log.name() + "' is compacted");
         }
         KeyLookups.requireCompacted(log, replica.policy(log.id()));
-        Optional<RecordPage.Run> record = replica.newestRecord(log, key, wait.lookupDeadlineNanos(call));
-        if (replica.find(log.id()).isEmpty()) {
-            throw ServiceException.deleted(name);
-        }
-        return record;
     }
 
     /** Throws if an open transaction hides records below an offset, so that the caller cannot have read them. */

@@ -19,6 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongFunction;
+import java.util.function.Predicate;
 
 /**
  * Creates, describes, lists, changes and deletes logs. A {@code logId} of {@link Command#ANY_LOG} matches every log of the name.
@@ -148,15 +149,31 @@ public final class LogOperations {
      */
     public Listing search(CallContext call, String prefix, String contains, String after, int limit)
             throws ServiceException {
+        return search(call, prefix, containing(contains), after, limit, Consistency.LOCAL);
+    }
+
+    static Predicate<LogInfo> containing(String text) {
+        String wanted = text.toLowerCase(Locale.ROOT);
+        return log -> log.name().toLowerCase(Locale.ROOT).contains(wanted);
+    }
+
+    Listing search(
+            CallContext call,
+            String prefix,
+            Predicate<LogInfo> wanted,
+            String after,
+            int limit,
+            Consistency consistency)
+            throws ServiceException {
         return calls.run(call, ServiceOperation.LIST, "", () -> {
-            String wanted = contains.toLowerCase(Locale.ROOT);
+            lookup.barrier(call, consistency);
             List<Scope> scopes = call.caller().visible(prefix);
             List<LogInfo> found = new ArrayList<>();
             String last = after;
             for (int searched = 0; searched < MAX_SEARCHED; searched += MAX_LISTED) {
                 List<LogInfo> page = list(scopes, last, MAX_LISTED);
                 for (LogInfo log : page) {
-                    if (log.name().toLowerCase(Locale.ROOT).contains(wanted)) {
+                    if (wanted.test(log)) {
                         if (found.size() == pageSize(limit)) {
                             return new Listing(found, Optional.of(last));
                         }
@@ -237,15 +254,14 @@ public final class LogOperations {
         return log;
     }
 
-    /** Deletes a log. One of several partitions of a topic needs {@code force}. */
+    /** Deletes a log. Of several partitions of a topic, only the last can be deleted, and only with {@code force}. */
     public void delete(CallContext call, String name, long logId, boolean force) throws ServiceException {
         LogInfo _ = calls.run(call, ServiceOperation.DELETE, name, () -> {
-            if (!force
-                    && replica.find(name)
-                            .filter(log -> logId == Command.ANY_LOG || log.id() == logId)
-                            .isPresent()) {
+            if (replica.find(name)
+                    .filter(log -> logId == Command.ANY_LOG || log.id() == logId)
+                    .isPresent()) {
                 leader.requireLeader();
-                guard.checkDeletion(name);
+                guard.checkDeletion(name, force);
             }
             return change(call, name, new Command.Delete(name, logId));
         });
@@ -283,7 +299,7 @@ public final class LogOperations {
     }
 
     /** Switches to the version of the state that the settings need. A value of 0 needs none, because an older state has no other. */
-    private Map<Setting, Long> supported(Map<Setting, Long> settings) throws ServiceException {
+    Map<Setting, Long> supported(Map<Setting, Long> settings) throws ServiceException {
         leader.checkConfigured(settings);
         Map<Setting, Long> kept = new HashMap<>(settings);
         for (var setting : settings.entrySet()) {
@@ -326,7 +342,8 @@ public final class LogOperations {
                 replica.compactedRecords(log.id()),
                 cursors,
                 replica.stableOffset(log),
-                replica.archived(log.id()));
+                replica.archived(log.id()),
+                WebHook.in(replica.attributes(log.id())));
     }
 
     private LogDescription descriptionAfterChange(String name) throws ServiceException {

@@ -12,6 +12,7 @@ import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.machine.Backlogs;
 import io.walnut.wal.logs.machine.LogStateMachine;
@@ -68,14 +69,26 @@ public interface LogReplica {
     /** See {@link LogStateMachine#creationRequest}. */
     OptionalLong creationRequest(long logId);
 
-    /** Like {@link KeyIndex#newest}, but also empty if the record has outlived its time to live. */
-    Optional<RecordPage.Run> newestRecord(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException;
+    /** The newest record of a key. It is not {@code live} if it deletes the key, or has outlived its time to live. */
+    record KeyWrite(RecordPage.Run record, boolean live) {}
+
+    /** Returns the newest record of a key, if it has one. */
+    Optional<KeyWrite> newestWrite(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException;
+
+    /** Returns the newest record of a key, unless the key is absent. */
+    default Optional<RecordPage.Run> newestRecord(LogInfo log, ByteBuffer key, long deadlineNanos)
+            throws ServiceException {
+        return newestWrite(log, key, deadlineNanos).filter(KeyWrite::live).map(KeyWrite::record);
+    }
 
     /** See {@link KeyIndex#mayHaveUnstableRecord}. */
     boolean mayHaveUnstableRecord(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException;
 
     /** See {@link LogStateMachine#keyWriteCount}. */
     long keyWriteCount();
+
+    /** See {@link LogStateMachine#isRepeat}. */
+    boolean isRepeat(KeyChecks.Idempotency key, long nowMs);
 
     /** See {@link LogStateMachine#idempotencyLog}. */
     Optional<LogInfo> idempotencyLog();

@@ -7,6 +7,7 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.KeyChecks;
 import java.nio.ByteBuffer;
 import java.util.OptionalLong;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,15 +55,32 @@ public record NewBatch(
      * @param idempotencyKey if the log has seen it within its window, the batch is not appended again
      * @param conditionKey the newest record of this key must be at {@code keyOffset}
      * @param keyOffset an offset, or {@link KeyChecks#ABSENT}
+     * @param anyRecords whether a repeat may have other records, as the second delivery of a web hook has another signature
      */
     public record Keys(
-            @Nullable String idempotencyKey, @Nullable ByteBuffer conditionKey, long keyOffset) {
+            @Nullable String idempotencyKey, @Nullable ByteBuffer conditionKey, long keyOffset, boolean anyRecords) {
         public static final Keys NONE = new Keys(null, null, KeyChecks.ABSENT);
+
+        public Keys(@Nullable String idempotencyKey, @Nullable ByteBuffer conditionKey, long keyOffset) {
+            this(idempotencyKey, conditionKey, keyOffset, false);
+        }
     }
 
     public NewBatch withKeys(Keys newKeys) {
         return new NewBatch(
                 log, records, count, crc32c, producer, expectedOffset, writerEpoch, traceparent, transcoder, newKeys);
+    }
+
+    /** Returns a batch without a producer or conditions. */
+    public static NewBatch of(String log, ByteBuffer records, int count, String traceparent) {
+        CRC32C crc = new CRC32C();
+        crc.update(records.duplicate());
+        return new NewBatch(
+                log, records, count, (int) crc.getValue(), null, OptionalLong.empty(), Command.NO_EPOCH, traceparent);
+    }
+
+    public NewBatch withConditions(OptionalLong offset, long epoch) {
+        return new NewBatch(log, records, count, crc32c, producer, offset, epoch, traceparent, transcoder, keys);
     }
 
     boolean hasKeys() {

@@ -19,7 +19,9 @@ public final class NodeService implements AutoCloseable {
     private final ReadOperations reads;
     private final LogOperations logs;
     private final LogCatalog catalog;
-    private final PartitionOperations partitions;
+    private final TopicOperations topics;
+    private final TopicRouter router;
+    private final GroupOperations groups;
     private final CoordinatorOperations coordinators;
     private final CursorOperations cursors;
     private final LagOperations lag;
@@ -42,21 +44,25 @@ public final class NodeService implements AutoCloseable {
             NodeConfig config,
             NodeMetrics metrics) {
         BoundedWait wait = new BoundedWait(config.append().timeout(), replica.environment());
-        LogLookup lookup = new LogLookup(replica, leader, wait);
+        TopicNames names = new TopicNames(replica);
+        LogLookup lookup = new LogLookup(replica, leader, wait, names);
         Quotas quotas = new Quotas(config.quota(), config.catchUpBytes(), metrics, replica.environment());
         CallRunner calls = new CallRunner(quotas);
-        PartitionGuard guard = new PartitionGuard(replica);
+        PartitionGuard guard = new PartitionGuard(replica, names);
         this.environment = replica.environment();
         this.status = status;
         this.tails = new TailWaiters(replica);
         this.appends = new AppendOperations(replica, leader, lookup, wait, quotas, config, metrics);
-        this.reads = new ReadOperations(replica, lookup, calls, quotas, tails, metrics);
+        this.router = new TopicRouter(replica, lookup, wait, appends);
+        this.reads = new ReadOperations(replica, lookup, calls, quotas, tails, router, metrics);
         this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls, guard);
-        this.catalog = new LogCatalog(replica, leader, wait, quotas, guard);
-        this.partitions = new PartitionOperations(catalog, lookup, calls);
+        this.catalog = new LogCatalog(replica, leader, wait, quotas, guard, names);
+        this.topics = new TopicOperations(replica, leader, catalog, logs, lookup, calls, guard);
         this.coordinators = new CoordinatorOperations(replica, leader, config);
         this.imports = new ImportOperations(replica, leader, lookup, wait, quotas, config.limits(), metrics);
-        this.cursors = new CursorOperations(replica, leader, lookup, wait, calls);
+        this.cursors = new CursorOperations(
+                replica, leader, lookup, wait, calls, topics, config.limits().entryBytes());
+        this.groups = new GroupOperations(replica, leader, lookup, catalog, topics, cursors);
         this.lag = new LagOperations(replica, calls, environment, config.cursorsInMetrics());
         this.producers = new ProducerOperations(replica, leader, lookup, wait, calls);
         this.transactions = new TransactionOperations(
@@ -92,8 +98,16 @@ public final class NodeService implements AutoCloseable {
         return imports;
     }
 
-    public PartitionOperations partitions() {
-        return partitions;
+    public TopicOperations topics() {
+        return topics;
+    }
+
+    public TopicRouter router() {
+        return router;
+    }
+
+    public GroupOperations groups() {
+        return groups;
     }
 
     public CursorOperations cursors() {

@@ -1,12 +1,11 @@
 package io.walnut.node.service;
 
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.command.LogSeries;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -14,26 +13,44 @@ import org.jspecify.annotations.Nullable;
 /** Refuses changes of single logs that would hide records from the readers of a topic. Used at the leader. Thread-safe. */
 final class PartitionGuard {
     private static final String FIRST = "/0";
-    private static final Pattern NUMBERED = Pattern.compile("(.+)/(0|[1-9][0-9]{0,4})");
 
     private final LogReplica replica;
+    private final TopicNames names;
 
     /** How many commands in flight create each name. Guarded by this. */
     private final Map<String, Integer> creating = new HashMap<>();
 
-    PartitionGuard(LogReplica replica) {
+    PartitionGuard(LogReplica replica, TopicNames names) {
         this.replica = replica;
+        this.names = names;
     }
 
-    /** Submits the creation of a log, unless there would then be both a log {@code x} and a log {@code x/0}. */
+    /** Submits the creation of a log, unless it would leave a hole in a topic, or both a log {@code x} and a log {@code x/0}. */
     <T> CompletableFuture<T> createLog(String name, CallRunner.Work<CompletableFuture<T>> submit)
             throws ServiceException {
+        checkNoHole(name);
         String topic = name.endsWith(FIRST) ? name.substring(0, name.length() - FIRST.length()) : name;
         // Hierarchies such as account/7 and account/7/0 are no topics.
         boolean harmless =
-                NUMBERED.matcher(topic).matches() || replica.find(name).isPresent();
+                TopicNames.partitionNumber(topic) >= 0 || replica.find(name).isPresent();
         String rival = topic.equals(name) ? name + FIRST : topic;
         return create(name, harmless ? null : rival, submit);
+    }
+
+    /** Only a topic with attributes is sure to be one. Logs that merely have numbers may have any. */
+    private void checkNoHole(String name) throws ServiceException {
+        int number = TopicNames.partitionNumber(name);
+        if (number <= 0 || replica.find(name).isPresent()) {
+            return;
+        }
+        String topic = TopicNames.parent(name);
+        boolean declared = replica.find(topic + FIRST)
+                .filter(first -> !replica.attributes(first.id()).isEmpty())
+                .isPresent();
+        if (declared && number > names.count(topic)) {
+            throw ServiceException.refused("'" + name + "' would leave a hole in the topic '" + topic
+                    + "', whose next partition is " + names.count(topic) + "; add partitions with 'walnut log grow'");
+        }
     }
 
     /** Submits the creation of a series. The state itself refuses that if a log has its name. */
@@ -59,8 +76,7 @@ final class PartitionGuard {
                 throw ServiceException.refused(
                         rival.startsWith(name)
                                 ? "'" + name
-                                        + "' is a topic, whose readers would not see a log of that name; use its partitions, such as '"
-                                        + rival + "', or choose another name"
+                                        + "' is a topic, whose readers would not see a log of that name; use the topic, or choose another name"
                                 : "'" + name + "' would be the first partition of a topic, and hide the log '" + rival
                                         + "' from workers and Kafka's clients; choose another name");
             }
@@ -76,20 +92,35 @@ final class PartitionGuard {
         creating.computeIfPresent(name, (_, count) -> count == 1 ? null : count - 1);
     }
 
-    /** Throws if a log is one of several partitions of a topic. Logs that merely have numbers pass, as do those behind a missing number. */
-    void checkDeletion(String name) throws ServiceException {
-        Matcher parts = NUMBERED.matcher(name);
-        if (!parts.matches()) {
+    /**
+     * Throws if a log is one of several partitions of a topic. Logs that merely have numbers pass, as do those behind a missing number.
+     *
+     * @param force allows it for the last partition, which leaves no hole
+     */
+    void checkDeletion(String name, boolean force) throws ServiceException {
+        int number = TopicNames.partitionNumber(name);
+        if (number < 0 || !isTopic(TopicNames.parent(name))) {
             return;
         }
-        String topic = parts.group(1);
-        int number = Integer.parseInt(parts.group(2));
-        if (isTopic(topic)
-                && partitions(topic).skip(Math.max(1, number)).findFirst().isPresent()) {
+        String topic = TopicNames.parent(name);
+        int last = names.count(topic) - 1;
+        if (number < last || (number == last && last > 0 && !force)) {
             throw ServiceException.refused("log '" + name + "' is a partition of '" + topic
-                    + "', whose clients would then miss records of the other partitions; trim it instead, or delete all partitions with"
-                    + " 'walnut log rm " + topic
-                    + " --partitions'. To replace it from a backup, delete it with --force");
+                    + "', whose clients would then miss records; trim it instead, or delete the whole topic with 'walnut log rm "
+                    + topic + " --partitions'. Only the last partition can be deleted on its own, with --force");
+        }
+    }
+
+    /** Throws if a series may be unrelated logs that merely have numbers, such as {@code account/0} and {@code account/1}. */
+    void checkDeletion(LogSeries series) throws ServiceException {
+        if (series.count() > 0
+                && replica.attributes(series.firstLogId()).isEmpty()
+                && (series.count() == 1 || !isTopic(series.name()))) {
+            throw ServiceException.refused(
+                    "the logs '" + series.logName(0) + "' to '" + series.logName(series.count() - 1)
+                            + "' may not have been created as a topic; to delete all of them, run 'walnut log rm "
+                            + series.name()
+                            + " --partitions'");
         }
     }
 

@@ -6,8 +6,10 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.read.PageReader;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -23,6 +25,7 @@ public final class ReadOperations {
     private final CallRunner calls;
     private final Quotas quotas;
     private final TailWaiters tails;
+    private final TopicRouter router;
     private final NodeMetrics metrics;
 
     ReadOperations(
@@ -31,7 +34,9 @@ public final class ReadOperations {
             CallRunner calls,
             Quotas quotas,
             TailWaiters tails,
+            TopicRouter router,
             NodeMetrics metrics) {
+        this.router = router;
         this.replica = replica;
         this.lookup = lookup;
         this.calls = calls;
@@ -72,29 +77,67 @@ public final class ReadOperations {
         }
     }
 
-    /** Returns the newest record of a key in a compacted log, as a run of its own. Empty if there is none, or if it deletes the key. */
-    public Optional<RecordPage.Run> get(
+    /** Returns the newest record of a key in a compacted log or topic, as a run of its own. Empty if the key is absent. */
+    public Optional<TopicRouter.Found> get(
             CallContext call,
-            String name,
+            TopicName name,
             ByteBuffer key,
             Consistency consistency,
             ReadSpec.@Nullable MinFreshness freshness)
             throws ServiceException {
-        return calls.run(call, ServiceOperation.READ, name, () -> {
+        return calls.run(call, ServiceOperation.READ, name.authorizedAs(call, ServiceOperation.READ), () -> {
             if (freshness != null) {
                 lookup.require(call, freshness);
             }
             if (!quotas.awaitRead(call)) {
                 throw quotas.refuseRead();
             }
-            Optional<RecordPage.Run> record = lookup.newestRecord(call, name, key, consistency);
+            LogSeries series = lookup.resolve(call, name, consistency);
+            LogCatalog.authorize(call, ServiceOperation.READ, series, 0);
+            Optional<TopicRouter.Found> record = router.get(call, series, key, consistency);
             record.ifPresent(found -> {
-                quotas.chargeRead(call, found.bytes().remaining(), false);
-                metrics.readBytes.inc(found.bytes().remaining());
+                quotas.chargeRead(call, found.record().bytes().remaining(), false);
+                metrics.readBytes.inc(found.record().bytes().remaining());
                 metrics.readRecords.inc();
             });
             return record;
         });
+    }
+
+    /**
+     * Begins to read a log or a topic at offsets that {@link TopicOperations#offsets} has returned.
+     *
+     * @param filter null for all records
+     */
+    public TopicScan scan(
+            CallContext call,
+            LogSeries series,
+            List<LogOffset> from,
+            @Nullable ReadFilter filter,
+            Consistency consistency)
+            throws ServiceException {
+        if (filter != null) {
+            filter.check();
+        }
+        List<LogOffset> checked = new ArrayList<>();
+        Consistency afterBarrier = consistency == Consistency.LINEARIZABLE ? Consistency.LOCAL : consistency;
+        LogCatalog.authorize(call, ServiceOperation.READ, series, 0);
+        for (LogOffset each : from) {
+            checked.add(new LogOffset(
+                    lookup.findUpTo(call, each.log().name(), each.log().id(), each.offset(), afterBarrier),
+                    each.offset()));
+        }
+        return new TopicScan(replica, this, metrics, call, series, checked, filter, consistency);
+    }
+
+    /** Like {@link #read}, for a log that a scan has opened. Does not count as a request. */
+    void read(CallContext call, LogInfo log, ReadSpec spec, long maxRecords, long maxBytes, ReadSink sink)
+            throws ServiceException {
+        call.authorize(ServiceOperation.READ, log.name());
+        LogLookup.checkWithin(log, spec.fromOffset());
+        try (ReadSession session = session(call, spec, sink)) {
+            session.read(log, maxRecords, maxBytes);
+        }
     }
 
     /** Returns a log for {@link #fetch}. Counts as one request, which includes the fetch. */

@@ -73,6 +73,11 @@ public abstract sealed class ServiceException extends Exception {
         return code == Code.OUTCOME_UNKNOWN;
     }
 
+    /** Returns this failure for an operation of several steps, some of which may have taken effect. */
+    public ServiceException afterPartialChange() {
+        return new Plain(code, String.valueOf(getMessage()), true);
+    }
+
     /** Returns whether the same request may succeed later or at another node. */
     public boolean isRetryable() {
         return switch (code) {
@@ -117,6 +122,23 @@ public abstract sealed class ServiceException extends Exception {
         /** Returns the id of the leader, if this node knows it. */
         public Optional<String> leaderId() {
             return Optional.ofNullable(leaderId);
+        }
+    }
+
+    /** The operation needs a single log, but the name is that of a topic. */
+    public static final class IsTopic extends ServiceException {
+        @Serial
+        private static final long serialVersionUID = 1L;
+
+        public final int partitions;
+
+        IsTopic(String name, int partitions) {
+            super(
+                    Code.LOG_NOT_FOUND,
+                    "there is no log '" + name
+                            + "', but a topic. This request applies to one log, so name a partition, such as '" + name
+                            + "/0'");
+            this.partitions = partitions;
         }
     }
 

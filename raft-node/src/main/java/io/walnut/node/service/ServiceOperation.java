@@ -19,6 +19,8 @@ public enum ServiceOperation {
     MOVE_CURSOR(Permission.CONSUME, false),
     LEASE_CURSOR(Permission.CONSUME, false),
     REMOVE_CURSOR(Permission.CONSUME, true),
+    /** Moves the cursors of a group. */
+    SEEK_GROUP(Permission.CONSUME, true),
     OPEN_PRODUCER(Permission.APPEND, false),
     RESOLVE_PRODUCER(Permission.APPEND, false),
     REMOVE_PRODUCER(Permission.APPEND, true),
@@ -45,7 +47,7 @@ public enum ServiceOperation {
     /** Returns the permission that this operation needs on a log. Only admins may change internal logs. */
     Permission permissionOn(String log) {
         return switch (permission) {
-            case APPEND, CREATE, ALTER, TRIM, DELETE ->
+            case APPEND, WEBHOOK, CREATE, ALTER, TRIM, DELETE ->
                 this != TRANSACT && log.startsWith(INTERNAL_PREFIX) ? Permission.ADMIN : permission;
             case READ, CONSUME, DESCRIBE, METRICS, STATUS, ADMIN -> permission;
         };

@@ -4,7 +4,7 @@ info:
   version: "1"
   description: >-
     Any node accepts every request, and forwards changes to the leader. Unknown parameters are errors. Later versions may add fields
-    to responses. With TLS, a caller needs a client certificate or an access token.
+    to responses. The name of a topic works wherever that of a log does. With TLS, a caller needs a client certificate or an access token.
 servers:
   - url: http://127.0.0.1:7425
 security:
@@ -20,6 +20,7 @@ paths:
         - {name: prefix, in: query, schema: {type: string}}
         - {name: after, in: query, schema: {type: string}, description: The `next_after` of the previous page.}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - {name: topics, in: query, schema: {type: boolean}, description: "List each topic once, in place of its partitions."}
         - $ref: "#/components/parameters/consistency"
       responses:
         "200":
@@ -32,17 +33,17 @@ paths:
       - $ref: "#/components/parameters/log"
     get:
       operationId: describeLog
-      summary: Describe a log
+      summary: Describe a log or topic
       parameters:
         - $ref: "#/components/parameters/consistency"
       responses:
         "200":
-          description: The log, with its size, writer epoch, settings and cursors.
+          description: The log, with its size, settings and consumers.
           content: {application/json: {schema: {$ref: "#/components/schemas/Log"}}}
         default: {$ref: "#/components/responses/Problem"}
     put:
       operationId: createLog
-      summary: Create a log unless it exists
+      summary: Create a log, or with `partitions` a topic, unless it exists
       description: Fails with `log_exists` if the log exists and one of the given settings differs.
       requestBody:
         content: {application/json: {schema: {$ref: "#/components/schemas/Settings"}}}
@@ -54,38 +55,44 @@ paths:
           description: The log was created.
           content: {application/json: {schema: {$ref: "#/components/schemas/Log"}}}
         default: {$ref: "#/components/responses/Problem"}
+    patch:
+      operationId: alterLog
+      summary: Change the given settings of a log or topic, or raise its number of partitions
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Settings"}}}
+      responses:
+        "200":
+          description: The log after the change.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Log"}}}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      operationId: deleteLog
+      summary: Delete a log or topic, and its records
+      responses:
+        "204": {description: The log no longer exists.}
+        default: {$ref: "#/components/responses/Problem"}
 
   /v1/records/{log}:
     parameters:
       - $ref: "#/components/parameters/log"
     post:
       operationId: append
-      summary: Append the records of the body as one atomic batch
+      summary: Append the body as one record, or each of its lines as a record
+      description: A generated client encodes every body as JSON, so it should use `appendBatch` for more than one record.
       parameters:
-        - {name: key, in: query, schema: {type: string}, description: The key of each record that has none of its own.}
+        - $ref: "#/components/parameters/defaultKey"
         - name: format
           in: query
           schema: {type: string, enum: [raw, json, jsonl, records]}
           description: >-
             `raw` is one record of any bytes, `json` is one JSON value, `jsonl` has a JSON value on each line, and `records` has a
             `Record` on each line. The default follows from Content-Type, and is never `records`.
-        - name: Idempotency-Key
-          in: header
-          schema: {type: string}
-          description: A repeat within the log's window appends nothing, and returns the first offsets.
-        - name: Walnut-Expected-Offset
-          in: header
-          schema: {$ref: "#/components/schemas/Count"}
-          description: Append only if the log ends at this offset.
-        - name: Walnut-Expected-Key-Offset
-          in: header
-          schema: {type: string, pattern: "^([0-9]+|absent)$"}
-          description: Append only if the newest record of the parameter `key` has this offset, or if that key is absent.
-        - name: Walnut-Writer-Epoch
-          in: header
-          schema: {$ref: "#/components/schemas/Count"}
-          description: Append only if no writer has used a higher epoch.
-        - {name: traceparent, in: header, schema: {type: string}, description: The W3C trace context.}
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/expectedOffset"
+        - $ref: "#/components/parameters/expectedKeyOffset"
+        - $ref: "#/components/parameters/writerEpoch"
+        - $ref: "#/components/parameters/traceparent"
       requestBody:
         required: true
         content:
@@ -103,13 +110,88 @@ paths:
       parameters:
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/last"
+        - $ref: "#/components/parameters/time"
         - $ref: "#/components/parameters/startCursor"
+        - $ref: "#/components/parameters/position"
+        - $ref: "#/components/parameters/filterKey"
+        - $ref: "#/components/parameters/keyPrefix"
+        - $ref: "#/components/parameters/filterHeader"
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100000, default: 1000}}
+        - name: wait_ms
+          in: query
+          schema: {type: integer, minimum: 0, maximum: 60000}
+          description: If there is no record yet, wait this long for one.
         - $ref: "#/components/parameters/consistency"
       responses:
         "200":
-          description: A page, which may end before the limit. More records follow while `next_offset` is below `end_offset`.
+          description: A page, which may end before the limit. Continue at its `position` until it is `at_end`.
           content: {application/json: {schema: {$ref: "#/components/schemas/Page"}}}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      operationId: trim
+      summary: Delete the records before an offset or a time
+      parameters:
+        - {name: before, in: query, schema: {$ref: "#/components/schemas/Count"}, description: The first offset to keep.}
+        - {name: before_time, in: query, schema: {type: string, format: date-time}, description: Keep what was appended from then on.}
+      responses:
+        "200":
+          description: The log after the change.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Log"}}}
+        default: {$ref: "#/components/responses/Problem"}
+
+  /v1/batches/{log}:
+    parameters:
+      - $ref: "#/components/parameters/log"
+    post:
+      operationId: appendBatch
+      summary: Append an array of records, all or none
+      parameters:
+        - $ref: "#/components/parameters/defaultKey"
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/expectedOffset"
+        - $ref: "#/components/parameters/expectedKeyOffset"
+        - $ref: "#/components/parameters/writerEpoch"
+        - $ref: "#/components/parameters/traceparent"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/NewRecord"}}}}
+      responses:
+        "200":
+          description: The records are durable on a majority.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Receipt"}}}
+        default: {$ref: "#/components/responses/Problem"}
+
+  /v1/hooks/{log}:
+    parameters:
+      - $ref: "#/components/parameters/log"
+    post:
+      operationId: deliverWebHook
+      summary: Append the body unchanged, with the headers and keys that the settings of the log select
+      parameters:
+        - {name: access_token, in: query, schema: {type: string}, description: The token of a client with only the permission `webhook`.}
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/traceparent"
+      requestBody:
+        content: {"*/*": {schema: {type: string, format: binary}}}
+      responses:
+        "200":
+          description: The record is durable on a majority.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Receipt"}}}
+        default: {$ref: "#/components/responses/Problem"}
+
+  /v1/offsets/{log}:
+    parameters:
+      - $ref: "#/components/parameters/log"
+    get:
+      operationId: findOffsets
+      summary: Find the first record that was appended at or after a time
+      parameters:
+        - {name: time, in: query, required: true, schema: {type: string, format: date-time}}
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200":
+          description: The place of that record, or the end.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Place"}}}
         default: {$ref: "#/components/responses/Problem"}
 
   /v1/tail/{log}:
@@ -121,7 +203,12 @@ paths:
       parameters:
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/last"
+        - $ref: "#/components/parameters/time"
         - $ref: "#/components/parameters/startCursor"
+        - $ref: "#/components/parameters/position"
+        - $ref: "#/components/parameters/filterKey"
+        - $ref: "#/components/parameters/keyPrefix"
+        - $ref: "#/components/parameters/filterHeader"
         - {name: Last-Event-ID, in: header, schema: {type: string}, description: Continue after this event. Overrides the query.}
         - {name: last_event_id, in: query, schema: {type: string}, description: "Like the header, for a new EventSource."}
         - {name: access_token, in: query, schema: {type: string}, description: A JWT that expires within 15 minutes.}
@@ -169,7 +256,8 @@ paths:
       operationId: commitCursor
       summary: Create or move a cursor
       parameters:
-        - {name: offset, in: query, required: true, schema: {$ref: "#/components/schemas/Count"}, description: The next offset to read.}
+        - {name: offset, in: query, schema: {$ref: "#/components/schemas/Count"}, description: The next offset to read.}
+        - {name: position, in: query, schema: {type: string}, description: "Instead of `offset`, the `position` of a page."}
         - $ref: "#/components/parameters/expectedCursor"
       responses:
         "204": {description: The cursor is at the offset.}
@@ -193,6 +281,17 @@ paths:
           content: {application/yaml: {schema: {type: string}}}
         default: {$ref: "#/components/responses/Problem"}
 
+  /readyz:
+    get:
+      operationId: getReadiness
+      summary: Tell a load balancer whether this node should get requests
+      security: []
+      responses:
+        "200":
+          description: The node is ready. Otherwise the status is 503.
+          content: {text/plain: {schema: {type: string}}}
+        default: {$ref: "#/components/responses/Problem"}
+
 components:
   securitySchemes:
     token: {type: http, scheme: bearer}
@@ -200,7 +299,34 @@ components:
   parameters:
     log: {name: log, in: path, required: true, schema: {type: string}, description: Slashes in the name may be escaped or not.}
     from: {name: from, in: query, schema: {$ref: "#/components/schemas/Count"}, description: Start at this offset.}
-    last: {name: last, in: query, schema: {$ref: "#/components/schemas/Count"}, description: Start this many records before the end.}
+    last: {name: last, in: query, schema: {$ref: "#/components/schemas/Count"}, description: Start this many records before the end of each log.}
+    idempotencyKey:
+      name: Idempotency-Key
+      in: header
+      schema: {type: string}
+      description: A repeat within the log's window appends nothing, and returns the first offsets.
+    expectedOffset:
+      name: Walnut-Expected-Offset
+      in: header
+      schema: {$ref: "#/components/schemas/Count"}
+      description: Append only if the log ends at this offset.
+    expectedKeyOffset:
+      name: Walnut-Expected-Key-Offset
+      in: header
+      schema: {type: string, pattern: "^([0-9]+|absent)$"}
+      description: Append only if the newest record of the parameter `key` has this offset, or if that key is absent.
+    writerEpoch:
+      name: Walnut-Writer-Epoch
+      in: header
+      schema: {$ref: "#/components/schemas/Count"}
+      description: Append only if no writer has used a higher epoch.
+    traceparent: {name: traceparent, in: header, schema: {type: string}, description: The W3C trace context.}
+    defaultKey: {name: key, in: query, schema: {type: string}, description: The key of each record that has none of its own.}
+    time: {name: time, in: query, schema: {type: string, format: date-time}, description: Start at the first record appended from then on.}
+    position: {name: position, in: query, schema: {type: string}, description: Start at the `position` of an earlier response.}
+    filterKey: {name: key, in: query, schema: {type: string}, description: Only records with this key.}
+    keyPrefix: {name: key_prefix, in: query, schema: {type: string}, description: Only records whose keys begin with this.}
+    filterHeader: {name: header, in: query, schema: {type: string}, description: "Only records with this header, as NAME=VALUE."}
     startCursor: {name: cursor, in: query, schema: {type: string}, description: Start at this cursor. The cursor does not move.}
     expectedCursor:
       name: Walnut-Expected-Offset
@@ -225,6 +351,7 @@ components:
       description: Bytes that are not UTF-8 are in the field whose name ends with `_base64`.
       required: [offset, timestamp]
       properties:
+        log: {type: string, readOnly: true, description: The partition of a record of a topic.}
         offset: {type: integer, format: int64, readOnly: true}
         timestamp: {type: string, format: date-time, readOnly: true, description: When the record was appended.}
         key: {type: string}
@@ -236,38 +363,75 @@ components:
         ttl_ms: {$ref: "#/components/schemas/Count"}
         headers:
           type: array
-          items:
-            type: object
-            required: [name]
-            properties:
-              name: {type: string}
-              value: {type: string}
-              value_base64: {type: string, format: byte}
+          items: {$ref: "#/components/schemas/RecordHeader"}
+    NewRecord:
+      type: object
+      description: It needs a value, unless it is a delete.
+      properties:
+        key: {type: string}
+        key_base64: {type: string, format: byte}
+        value: {type: string, description: "An append also accepts other JSON values except null, and stores their text."}
+        value_base64: {type: string, format: byte}
+        delete: {type: boolean, description: Whether the record deletes its key.}
+        time: {type: string, format: date-time, description: The time that the writer gave the record.}
+        ttl_ms: {$ref: "#/components/schemas/Count"}
+        headers:
+          type: array
+          items: {$ref: "#/components/schemas/RecordHeader"}
+    RecordHeader:
+      type: object
+      required: [name]
+      properties:
+        name: {type: string}
+        value: {type: string}
+        value_base64: {type: string, format: byte}
     Receipt:
       type: object
-      required: [first_offset, next_offset, timestamp, duplicate]
+      description: It has offsets of its own if all records are in one log.
+      required: [duplicate]
       properties:
         first_offset: {$ref: "#/components/schemas/Count"}
         next_offset: {$ref: "#/components/schemas/Count"}
         timestamp: {type: string, format: date-time}
         duplicate: {type: boolean, description: Whether an earlier request with this Idempotency-Key appended the records.}
+        batches:
+          type: array
+          description: For a topic, the records of each partition.
+          items:
+            type: object
+            required: [log, first_offset, next_offset]
+            properties:
+              log: {type: string}
+              first_offset: {$ref: "#/components/schemas/Count"}
+              next_offset: {$ref: "#/components/schemas/Count"}
     Page:
       type: object
-      required: [records, next_offset, end_offset]
+      description: It has offsets unless the topic has several partitions.
+      required: [records]
       properties:
         records: {type: array, items: {$ref: "#/components/schemas/Record"}}
         next_offset: {$ref: "#/components/schemas/Count"}
         end_offset: {$ref: "#/components/schemas/Count"}
+        position: {type: string, description: Where the next read or a cursor continues.}
+        at_end: {type: boolean, description: Whether no record follows the position.}
+    Place:
+      type: object
+      required: [position]
+      properties:
+        offset: {type: integer, format: int64, description: Absent if the topic has several partitions.}
+        position: {type: string}
     Cursor:
       type: object
-      required: [name, offset, lag]
+      required: [name, lag]
       properties:
+        position: {type: string}
         name: {type: string}
         offset: {$ref: "#/components/schemas/Count"}
         lag: {$ref: "#/components/schemas/Count"}
     Log:
       type: object
-      required: [name, id, start_offset, end_offset, stable_offset, record_count, sealed]
+      description: A topic has `partitions` and `logs` in place of offsets, a writer epoch and cursors.
+      required: [name, id, record_count, sealed]
       properties:
         name: {type: string}
         id: {$ref: "#/components/schemas/Count"}
@@ -280,6 +444,19 @@ components:
         writer_epoch: {$ref: "#/components/schemas/Count"}
         settings: {$ref: "#/components/schemas/Settings"}
         cursors: {type: array, items: {$ref: "#/components/schemas/Cursor"}}
+        created: {type: string, format: date-time}
+        last_append: {type: string, format: date-time, nullable: true}
+        partitions: {type: integer, description: Absent or 0 for a single log.}
+        logs: {type: array, items: {$ref: "#/components/schemas/Log"}, description: The first 1000 partitions.}
+        differing_settings: {type: array, items: {type: string}, description: The settings on which the partitions disagree.}
+        groups:
+          type: array
+          items:
+            type: object
+            required: [name, lag]
+            properties:
+              name: {type: string}
+              lag: {$ref: "#/components/schemas/Count"}
     LogList:
       type: object
       required: [logs]
@@ -304,6 +481,10 @@ components:
         keep_local_ms: {$ref: "#/components/schemas/Count"}
         keep_local_bytes: {$ref: "#/components/schemas/Count"}
         idempotency_window_ms: {$ref: "#/components/schemas/Count"}
+        webhook_headers: {type: string, description: "The request headers that a web hook keeps, separated by commas."}
+        webhook_key: {type: string, description: "The sources of its key, each `header:NAME` or `json:/POINTER`."}
+        webhook_idempotency_key: {type: string, description: The sources of the id by which a second delivery is recognised.}
+        partitions: {type: integer, minimum: 1, maximum: 100000, writeOnly: true}
     Problem:
       type: object
       required: [status, title, code, detail, may_have_been_applied]

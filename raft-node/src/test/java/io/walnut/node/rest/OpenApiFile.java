@@ -52,6 +52,9 @@ final class OpenApiFile {
 
     static void check(String where, JsonNode value, JsonNode reference) {
         JsonNode schema = resolve(reference);
+        if (value.isNull() && schema.path("nullable").asBoolean()) {
+            return;
+        }
         assertThat(value.isIntegralNumber() ? "integer" : value.getNodeType().name())
                 .as(where)
                 .isEqualToIgnoringCase(schema.path("type").asText());

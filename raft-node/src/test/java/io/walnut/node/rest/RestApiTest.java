@@ -128,7 +128,7 @@ class RestApiTest {
         api.post(log, "x", "If-Match", "2").expect(400);
         api.post(log, "x", "X-Idempotency-Key", "a").expect(400);
         api.post(log, "x", "Idempotency-Key", "").expect(400);
-        api.post(log, "x", "Content-Encoding", "gzip").expect(415);
+        api.post(log, "x", "Content-Encoding", "br").expect(415);
         api.post(log + "?format=jsonl", "1\n{").expect(400);
         api.post(log, "3", "Walnut-Expected-Offset", "3", "Walnut-Writer-Epoch", "2")
                 .expect(200);
@@ -284,7 +284,7 @@ class RestApiTest {
     @ParameterizedTest
     @CsvSource({
         "GET, record/a, 404, /v1/records/{log}",
-        "DELETE, records/a, 405, POST",
+        "PUT, records/a, 405, POST",
         "GET, records/, 400, name is empty",
         "GET, records/a, 404, no log",
         "GET, records/a?form=1, 400, one of from",

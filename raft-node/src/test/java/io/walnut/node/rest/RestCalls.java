@@ -54,28 +54,32 @@ record RestCalls(HttpClient http, String url) {
     }
 
     Outcome send(String method, String target, String body, String... headers) throws Exception {
+        return send(method, target, body.getBytes(UTF_8), headers);
+    }
+
+    Outcome send(String method, String target, byte[] body, String... headers) throws Exception {
         HttpResponse<String> response =
                 http.send(request(method, target, body, headers), HttpResponse.BodyHandlers.ofString());
         JsonNode json = response.headers().firstValue("content-type").orElse("").contains("json")
                 ? JSON.readTree(response.body())
                 : JSON.valueToTree(response.body());
-        if (!method.equals("OPTIONS")) {
+        if (!List.of("OPTIONS", "HEAD").contains(method)) {
             OpenApiFile.check(response, json);
         }
         return new Outcome(response, json);
     }
 
     Events tail(String target, String... headers) throws Exception {
-        var response =
-                http.send(request("GET", "tail/" + target, "", headers), HttpResponse.BodyHandlers.ofInputStream());
+        var response = http.send(
+                request("GET", "tail/" + target, new byte[0], headers), HttpResponse.BodyHandlers.ofInputStream());
         assertThat(response.statusCode()).isEqualTo(200);
         return new Events(new BufferedReader(new InputStreamReader(response.body(), UTF_8)));
     }
 
-    private HttpRequest request(String method, String target, String body, String... headers) {
+    private HttpRequest request(String method, String target, byte[] body, String... headers) {
         var request = HttpRequest.newBuilder(URI.create(url + "/v1/" + target))
                 .timeout(Duration.ofSeconds(90))
-                .method(method, HttpRequest.BodyPublishers.ofString(body));
+                .method(method, HttpRequest.BodyPublishers.ofByteArray(body));
         return (headers.length == 0 ? request : request.headers(headers)).build();
     }
 

@@ -48,7 +48,7 @@ class RestParsingTest {
         var lines = new ByteArrayOutputStream();
         try (var json = RecordJson.generator(lines)) {
             for (BatchView record = new BatchView().over(batch.bytes()); record.next(); ) {
-                RecordJson.write(json, record, record.ordinal(), 0);
+                RecordJson.write(json, null, record, record.ordinal(), 0);
                 json.writeRaw('\n');
             }
         }

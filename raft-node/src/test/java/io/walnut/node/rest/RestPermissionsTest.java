@@ -22,6 +22,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.Date;
 import java.util.List;
 import java.util.Map;
@@ -39,7 +40,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Tag("full")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class RestPermissionsTest {
-    private static final List<String> VERBS = List.of("read", "append", "create", "consume");
+    private static final List<String> VERBS =
+            List.of("read", "append", "create", "consume", "alter", "trim", "delete", "webhook");
 
     private final List<RestCalls> nodes = new ArrayList<>();
     private SecureCluster cluster;
@@ -55,6 +57,9 @@ class RestPermissionsTest {
     jwt: {keys: keys.json, issuer: login, audience: walnut}
     tokens: [{who: "client:read", sha256: "%s"}]
     rights:
+    - {who: "client:shop", logs: shop, verbs: [create, append, read]}
+    - {who: "client:parts", logs: "shop/*", verbs: [create, read]}
+    - {who: "client:first", logs: "shop/0", verbs: [read]}
     - {who: "client:leaver", logs: own, verbs: [read]}
     """.formatted(Hashing.sha256().hashString("static-secret", UTF_8))
                 + VERBS.stream()
@@ -101,19 +106,30 @@ class RestPermissionsTest {
     }
 
     @ParameterizedTest
-    @EnumSource
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "READY")
     void eachRouteNeedsItsPermission(RestRoute route) throws Exception {
         List<String> allowed = switch (route) {
-            case APPEND -> List.of("append");
+            case APPEND, APPEND_BATCH -> List.of("append");
+            case WEB_HOOK -> List.of("append", "webhook");
             case CREATE_LOG -> List.of("create");
-            case READ, TAIL, GET_KEY -> List.of("read");
+            case ALTER_LOG -> List.of("alter");
+            case TRIM -> List.of("trim");
+            case DELETE_LOG -> List.of("delete");
+            case READ, TAIL, GET_KEY, FIND_OFFSETS -> List.of("read");
             case COMMIT_CURSOR, REMOVE_CURSOR -> List.of("consume");
-            case LIST_LOGS, DESCRIBE_LOG, GET_CURSOR, GET_OPENAPI -> VERBS;
+            case LIST_LOGS, DESCRIBE_LOG, GET_CURSOR, GET_OPENAPI, READY -> VERBS.subList(0, VERBS.indexOf("webhook"));
+        };
+        String body = switch (route) {
+            case APPEND_BATCH -> "[{\"value\": \"v\"}]";
+            case ALTER_LOG -> "{\"max_records\": 0}";
+            default -> "";
         };
         String target = route.template().substring("/v1/".length()).replace("{log}", "own")
                 + switch (route) {
                     case APPEND -> "?key=k&format=raw";
                     case GET_KEY -> "?key=k";
+                    case TRIM -> "?before=0";
+                    case FIND_OFFSETS -> "?time=2026-01-01T00:00:00Z";
                     case TAIL -> "?from=1000000"; // so that it ends
                     case COMMIT_CURSOR -> "?cursor=c&offset=0";
                     case GET_CURSOR, REMOVE_CURSOR -> "?cursor=c";
@@ -123,16 +139,53 @@ class RestPermissionsTest {
             node.send(route.method, target, "").expect(401, "unauthenticated");
             node.send(route.method, target, "", as("stranger")).expect(403, "permission_denied");
             for (String verb : VERBS) {
-                assertThat(node.send(route.method, target, "", as(verb))
+                assertThat(node.send(route.method, target, body, as(verb))
                                 .response()
                                 .statusCode())
                         .as(verb)
                         .isIn(allowed.contains(verb) ? List.of(200, 204, 404, 416) : List.of(403));
                 if (route.namesLog()) {
-                    node.send(route.method, target.replace("own", "other"), "", as(verb))
+                    node.send(route.method, target.replace("own", "other"), body, as(verb))
                             .expect(403);
                 }
             }
+            if (route == RestRoute.DELETE_LOG) {
+                node.send("PUT", "logs/own", "{\"compact_by_key\": true}", as("create"))
+                        .expect(201);
+            }
+        }
+    }
+
+    @Test
+    void aRuleForATopicCoversItsPartitionsAndNoOtherLog() throws Exception {
+        RestCalls node = nodes.getLast();
+        node.put("logs/shop/3", as("parts")).expect(201);
+        node.send("PUT", "logs/shop", "{\"partitions\": 2}", as("shop")).expect(201);
+        node.post("records/shop?key=k", "v", as("shop")).expect(200);
+        node.post("records/shop/1", "v", as("shop")).expect(200);
+        assertThat(node.get("records/shop", as("parts")).values()).hasSize(2);
+        assertThat(node.get("logs", as("shop")).expect(200).findValuesAsText("name"))
+                .containsExactly("shop/0", "shop/1");
+        node.get("records/shop", as("first")).expect(403, "permission_denied");
+        assertThat(node.get("logs?topics=true", as("first")).expect(200).findValuesAsText("name"))
+                .containsExactly("shop/0");
+
+        node.get("records/shop/3", as("shop")).expect(403, "permission_denied");
+        node.put("logs/shop/2", as("shop")).expect(403, "permission_denied");
+        node.put("logs/shop/eu", as("shop")).expect(403, "permission_denied");
+    }
+
+    @Test
+    void aUrlMayHaveOnlyTheTokenOfAWebHookSender() throws Exception {
+        String token = jwt("webhook", 60);
+        String basic = "Basic " + Base64.getEncoder().encodeToString(("any:" + token).getBytes(UTF_8));
+        for (RestCalls node : nodes) {
+            node.post("hooks/own?access_token=" + token, "a").expect(200);
+            node.post("hooks/own", "b", "Authorization", basic).expect(200);
+            node.post("hooks/other?access_token=" + token, "c").expect(403, "permission_denied");
+            node.post("hooks/own?access_token=" + jwt("append", 5), "d").expect(401, "unauthenticated");
+            assertThat(node.post("hooks/own", "e").header("www-authenticate")).startsWith("Basic");
+            node.post("records/own", "f", "Authorization", basic).expect(401, "unauthenticated");
         }
     }
 

@@ -18,16 +18,20 @@ import io.grpc.Status;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.reflection.v1.ServerReflectionGrpc;
 import io.grpc.reflection.v1.ServerReflectionResponse;
+import io.walnut.client.ConsumerGroups;
 import io.walnut.client.LogInfo;
 import io.walnut.client.LogSettings;
+import io.walnut.client.OffsetSelector;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.CreateLogRequest;
+import io.walnut.protocol.v1.GroupServiceGrpc;
 import io.walnut.protocol.v1.ListLogsRequest;
 import io.walnut.protocol.v1.LogServiceGrpc;
+import io.walnut.protocol.v1.TopicServiceGrpc;
 import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -82,6 +86,19 @@ class PermissionMatrixTest {
             Get                  | read     | log: '%s'
             Read                 | read     | log: '%s'
             Tail                 | read     | log: '%s'
+            DescribeTopic        | any      | topic {name: '%s'}
+            AlterTopic           | alter    | topic {name: '%s'}
+            AlterTopic           | alter    | topic {name: '%s' partitions_first: true}
+            GrowTopic            | create   | topic {name: '%s'} partitions: 3
+            TrimTopic            | trim     | topic {name: '%s'}
+            DeleteTopic          | delete   | topic {name: '%s'}
+            FindOffsets          | read     | topic {name: '%s'}
+            RouteRecords         | append   | topic {name: '%s'}
+            ListTopics           | some     | prefix: '%s'
+            ListGroups           | some     |
+            DescribeGroup        | some     | name: 'unknown'
+            SeekGroup            | some     | name: 'unknown'
+            DeleteGroup          | some     | name: 'unknown'
             ListLogs             | some     | prefix: '%s'
             Status               | known    |
             ServerReflectionInfo | known    | list_services: ''
@@ -91,6 +108,8 @@ class PermissionMatrixTest {
 
     private static final Map<String, MethodDescriptor<?, ?>> METHODS = Stream.of(
                     LogServiceGrpc.getServiceDescriptor(),
+                    TopicServiceGrpc.getServiceDescriptor(),
+                    GroupServiceGrpc.getServiceDescriptor(),
                     ClusterServiceGrpc.getServiceDescriptor(),
                     HealthGrpc.getServiceDescriptor(),
                     ServerReflectionGrpc.getServiceDescriptor())
@@ -210,6 +229,36 @@ class PermissionMatrixTest {
     }
 
     @Test
+    void aGroupIsSeenAndChangedOnlyThroughItsLogs() throws Exception {
+        for (String log : List.of("own/grouped", "theirs/grouped")) {
+            admin.createLog(log);
+            admin.append(log, Record.of(new byte[1]));
+            admin.commitCursor(log, "both", 0);
+        }
+        admin.commitCursor("theirs/grouped", "hidden", 0);
+        try (Walnut reader = cluster.client(cluster.issue("client:read")).build();
+                Walnut consumer =
+                        cluster.client(cluster.issue("client:consume")).build()) {
+            assertThat(reader.groups().list())
+                    .extracting(ConsumerGroups.Summary::name)
+                    .contains("both")
+                    .doesNotContain("hidden");
+            assertThat(reader.groups().describe("both").summary().topics()).containsExactly("own/grouped");
+            assertThatThrownBy(() -> reader.groups().seek("both", null, OffsetSelector.END))
+                    .isInstanceOf(WalnutException.PermissionDenied.class);
+            assertThatThrownBy(() -> reader.groups().delete("both"))
+                    .isInstanceOf(WalnutException.PermissionDenied.class);
+            assertThatThrownBy(() -> consumer.groups().seek("both", "theirs/grouped", OffsetSelector.END))
+                    .isInstanceOf(WalnutException.PermissionDenied.class);
+
+            consumer.groups().seek("both", null, OffsetSelector.END);
+            assertThat(admin.cursor("own/grouped", "both")).hasValue(1);
+            consumer.groups().delete("both");
+            assertThat(admin.cursor("theirs/grouped", "both")).hasValue(0);
+        }
+    }
+
+    @Test
     void theMatrixHasEveryCall() {
         assertThat(CALLS.lines().map(line -> line.split(" ", 2)[0])).hasSameElementsAs(METHODS.keySet());
     }
@@ -255,6 +304,7 @@ class PermissionMatrixTest {
                             Status.Code.OK,
                             Status.Code.NOT_FOUND,
                             Status.Code.ALREADY_EXISTS,
+                            row[0].equals("GrowTopic") ? Status.Code.FAILED_PRECONDITION : Status.Code.OK,
                             Status.Code.INVALID_ARGUMENT);
                 } else {
                     code.isEqualTo(who.equals("anyone") ? Status.Code.UNAUTHENTICATED : Status.Code.PERMISSION_DENIED);

@@ -50,7 +50,7 @@ public final class SecureCluster implements AutoCloseable {
                 .with("access.file", directory + "/access.yaml");
         this.authority = TestAuthority.at(directory.resolve("ca"));
         for (int n = 1; n <= count; n++) {
-            authority.issue(tls(n), "peer:n" + n, HOSTS);
+            authority.issue(tls(n), "peer:n" + n, List.of("127.0.0.1", "localhost"));
         }
         access(access);
     }
@@ -66,7 +66,7 @@ public final class SecureCluster implements AutoCloseable {
         return directory.resolve("tls-n" + n);
     }
 
-    int port(int n, String kind) {
+    public int port(int n, String kind) {
         return members.port(n, kind);
     }
 

@@ -157,7 +157,9 @@ class NodeServiceTest {
         assertThatThrownBy(find).hasMessage(missing);
         var _ = service.logs().create(owner, "own/topic/0", Map.of(), false);
         assertFails(
-                Code.LOG_NOT_FOUND, missing + " (it has partitions, such as 'own/topic/0'; name the right one)", find);
+                Code.LOG_NOT_FOUND,
+                missing + ", but a topic. This request applies to one log, so name a partition, such as 'own/topic/0'",
+                find);
         CallContext narrow = callBy("narrow", OptionalLong.empty());
         assertThatThrownBy(() -> service.logs().find(narrow, "own/topic", Consistency.LOCAL))
                 .hasMessage(missing);

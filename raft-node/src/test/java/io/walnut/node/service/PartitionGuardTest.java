@@ -41,7 +41,7 @@ class PartitionGuardTest {
 
     @Test
     void aNameIsEitherALogOrATopic() throws Exception {
-        member.service.partitions().create(CALL, "topic", 1, Map.of(), 0);
+        member.service.topics().create(CALL, "topic", 1, Map.of(), 0);
         create("plain");
         assertThatThrownBy(() -> create("topic")).hasMessageContaining("is a topic");
         assertThatThrownBy(() -> create("plain/0")).hasMessageContaining("hide the log 'plain'");
@@ -51,8 +51,17 @@ class PartitionGuardTest {
     }
 
     @Test
+    void aTopicGetsNoHole() throws Exception {
+        member.service.topics().create(CALL, "whole", 2, Map.of(), 0);
+        assertThatThrownBy(() -> create("whole/3")).hasMessageContaining("would leave a hole");
+        for (String name : List.of("whole/2", "whole/3", "user/0", "user/9")) {
+            assertThat(create(name)).isTrue();
+        }
+    }
+
+    @Test
     void aCreationInFlightHoldsItsName() throws Exception {
-        var guard = new PartitionGuard(member.replica);
+        var guard = new PartitionGuard(member.replica, member.service.catalog().names());
         var command = new CompletableFuture<Boolean>();
         var _ = guard.createSeries("race", () -> command);
         assertThatThrownBy(() -> guard.createLog("race", () -> command).getNow(false))
@@ -63,7 +72,7 @@ class PartitionGuardTest {
 
     @Test
     void aNameThatAlreadyHasBothKindsKeepsWorking() throws Exception {
-        member.service.partitions().create(CALL, "both", 1, Map.of(), 0);
+        member.service.topics().create(CALL, "both", 1, Map.of(), 0);
         member.leader.create("both", Map.of(), false).join();
         assertThat(create("both")).isFalse();
         assertThat(create("both/0")).isFalse();
@@ -72,15 +81,17 @@ class PartitionGuardTest {
     }
 
     @Test
-    void onePartitionIsDeletedOnlyByForce() throws Exception {
-        member.service.partitions().create(CALL, "grown", 2, Map.of(), 0);
+    void onlyTheLastPartitionIsDeletedAndOnlyByForce() throws Exception {
+        member.service.topics().create(CALL, "grown", 2, Map.of(), 0);
         create("grown/2");
         member.service.catalog().create(CALL, "old", 3, Map.of(), "");
         for (String name : List.of("grown/0", "grown/1", "grown/2", "old/0", "old/1", "old/2")) {
             assertThatThrownBy(() -> delete(name)).hasMessageContaining("is a partition");
         }
-        member.service.logs().delete(CALL, "old/1", Command.ANY_LOG, true);
-        delete("old/2");
+        assertThatThrownBy(() -> member.service.logs().delete(CALL, "old/1", Command.ANY_LOG, true))
+                .hasMessageContaining("is a partition");
+        member.service.logs().delete(CALL, "old/2", Command.ANY_LOG, true);
+        assertThat(member.service.catalog().names().count("old")).isEqualTo(2);
     }
 
     @Test

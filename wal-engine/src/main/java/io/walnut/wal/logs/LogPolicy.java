@@ -38,6 +38,11 @@ public record LogPolicy(
         this(compactByKey, keepDeletesMs, codec, maxRecordBytes, maxBytesPerSecond, maxAppendsPerSecond, 0, 0, 0, 0);
     }
 
+    /** Returns {@link #idempotencyWindowMs}, or the default of a day. */
+    public long effectiveIdempotencyWindowMs() {
+        return idempotencyWindowMs == 0 ? Duration.ofHours(24).toMillis() : idempotencyWindowMs;
+    }
+
     /** Returns {@link #keepDeletesMs}, or the default of a day. */
     public long effectiveKeepDeletesMs() {
         return keepDeletesMs == 0 ? Duration.ofDays(1).toMillis() : keepDeletesMs;

@@ -76,6 +76,9 @@ public final class StateVersion {
     /** Backups store packs whole. Until then, release 0.3.0 must be able to use the location after a rollback. */
     public static final int WHOLE_PACKS = 4;
 
+    /** The attributes of a log may have its settings for web hooks, which a leader of release 0.3.0 would not apply. */
+    public static final int WEB_HOOKS = 4;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0");
 

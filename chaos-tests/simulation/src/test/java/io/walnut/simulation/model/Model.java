@@ -265,17 +265,19 @@ public final class Model {
             throws IOException {
         int accepted = 0;
         boolean retried = false;
+        boolean stored = false;
         for (int slot = 0; slot < items.size(); slot++) {
             Command.AppendItem item = items.get(slot);
             if (result.outcomes().get(slot) instanceof Result.Appended batch) {
                 accepted++;
+                stored |= !batch.duplicate();
                 retried |= batch.duplicate() && item.keys().idempotency() == null;
                 if (!batch.duplicate() && logs.containsKey(item.logId())) { // the log of idempotency keys is internal
                     append(log(item.logId()), item, batch);
                 }
             }
         }
-        check(!atomic || accepted == 0 || accepted == items.size(), "an atomic append is whole", result::toString);
+        check(!atomic || !stored || accepted == items.size(), "an atomic append is whole", result::toString);
         if (accepted == items.size() && !retried) {
             moves.forEach(this::move);
         }

@@ -15,6 +15,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
@@ -91,7 +92,7 @@ public final class Administration implements Activity {
         admin.say("creates " + (topic ? "the topic " + Scene.TOPIC : log) + " with " + settings);
         admin.call((node, call) -> {
             if (topic) {
-                node.service().partitions().create(call, Scene.TOPIC, 2, settings, requestId);
+                node.service().topics().create(call, Scene.TOPIC, 2, settings, requestId);
                 return null;
             }
             return node.service().logs().create(call, log, settings, false, requestId);
@@ -124,7 +125,7 @@ public final class Administration implements Activity {
         admin.say("deletes " + (topic ? "the topic " + Scene.TOPIC : log.name()));
         admin.call((node, call) -> {
             if (topic) {
-                node.service().partitions().delete(call, Scene.TOPIC, log.id());
+                node.service().topics().deletePartitions(call, Scene.TOPIC, log.id());
             } else {
                 node.service().logs().delete(call, log.name(), log.id(), false);
             }
@@ -227,7 +228,10 @@ public final class Administration implements Activity {
     public void deleteAll(RandomGenerator random) {
         admin.start(random, _ -> {
             admin.say("deletes all logs");
-            for (ModelLog log : scene.model.logs()) {
+            // Only the last partition of a topic can be deleted.
+            for (ModelLog log : scene.model.logs().stream()
+                    .sorted(Comparator.comparing((ModelLog each) -> each.name).reversed())
+                    .toList()) {
                 admin.call((node, call) -> {
                     node.service().logs().delete(call, log.name, log.id, true);
                     return null;

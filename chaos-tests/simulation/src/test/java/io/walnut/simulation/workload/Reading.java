@@ -9,6 +9,8 @@ import io.walnut.node.service.ReadOperations;
 import io.walnut.node.service.ReadSpec;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.TopicName;
+import io.walnut.node.service.TopicRouter;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
@@ -103,7 +105,13 @@ public final class Reading implements Activity {
                 at,
                 (node, call) -> node.service()
                         .reads()
-                        .get(call, name, StandardCharsets.UTF_8.encode(key), Consistency.LINEARIZABLE, null));
+                        .get(
+                                call,
+                                TopicName.of(name),
+                                StandardCharsets.UTF_8.encode(key),
+                                Consistency.LINEARIZABLE,
+                                null)
+                        .map(TopicRouter.Found::record));
         check(
                 expected.everHeld(name, (log, index) -> {
                     Optional<ModelRecord> newest = log.newest(key, index)

@@ -2,10 +2,10 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.Consistency;
 import io.walnut.node.service.CursorUpdate;
 import io.walnut.node.service.NewBatch;
+import io.walnut.node.service.TopicName;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -70,9 +70,10 @@ public final class Recipes implements Activity {
         ByteBuffer key = StandardCharsets.UTF_8.encode(next.key());
         long seen = counter.callAt(
                         counter.anyNode(random),
-                        (node, call) ->
-                                node.service().reads().get(call, log.name(), key, Consistency.LINEARIZABLE, null))
-                .map(RecordPage.Run::baseOffset)
+                        (node, call) -> node.service()
+                                .reads()
+                                .get(call, TopicName.of(log.name()), key, Consistency.LINEARIZABLE, null))
+                .map(found -> found.record().baseOffset())
                 .orElse(KeyChecks.ABSENT);
         think(counter, random);
         model.promises.whenAppended(next, record -> {

@@ -70,9 +70,11 @@ public final class Api {
         StatusPoll poll = new StatusPoll(
                 config, cluster, () -> MemberStatusReport.of(cluster.unfilteredStatus(), metrics, httpPort));
         return new Api(
-                Stream.concat(
+                Stream.of(
                                 new ClusterRoutes(config, cluster, poll).all(),
-                                new LogRoutes(service.logs(), service.reads(), service.lag()).all())
+                                new LogRoutes(service.logs(), service.reads(), service.lag()).all(),
+                                new TopicRoutes(service).all())
+                        .flatMap(routes -> routes)
                         .toList(),
                 Origins.of(config, cluster),
                 console.shows() == ConsoleConfig.Shows.ALL,
@@ -179,7 +181,11 @@ public final class Api {
         ObjectNode error = JsonNodeFactory.instance.objectNode();
         return new Response(
                 code.status,
-                error.put("error", code.toString()).put("message", message).toString());
+                error.put("error", code.toString())
+                        .put("message", message)
+                        .put("code", code.toString())
+                        .put("detail", message)
+                        .toString());
     }
 
     /** Tells a page what it may ask for, so that it does not fill the audit log with refusals. */

@@ -13,6 +13,7 @@ import io.walnut.node.service.LogOperations;
 import io.walnut.node.service.ReadOperations;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.web.LogFields;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import java.io.IOException;
@@ -42,7 +43,7 @@ record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag) {
         Query query = call.query();
         int limit = (int) query.number("limit", 1, LogOperations.MAX_LISTED, DEFAULT_LIMIT);
         ArrayNode found = answer.putArray("logs");
-        markIfStale(answer);
+        markIfStale(reads, answer);
         LogOperations.Listing page =
                 logs.search(call.context(), query.text("prefix"), query.text("contains"), query.text("after"), limit);
         page.logs().forEach(log -> put(log, found.addObject()));
@@ -55,20 +56,15 @@ record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag) {
         try {
             log = logs.describe(call.context(), name, Consistency.LOCAL);
         } catch (ServiceException e) {
-            throw lookupFailure(name, e);
+            throw lookupFailure(reads, name, e);
         }
         LogDetails details = log.details();
         put(details.info(), answer);
         answer.put("bytes", details.bytes())
                 .put("writer_epoch", details.writerEpoch())
                 .put("compacted_records", log.compactedRecords())
-                .put("readable", call.context().may(ServiceOperation.READ, name))
-                .putObject("settings")
-                .put("max_age_ms", details.settings().maxAgeMs())
-                .put("max_records", details.settings().maxRecords())
-                .put("max_bytes", details.settings().maxBytes())
-                .put("idle_seal_ms", details.settings().idleSealMs())
-                .put("compact_by_key", log.policy().compactByKey());
+                .put("readable", call.context().may(ServiceOperation.READ, name));
+        LogFields.putSettings(answer, log.settings(), log.webHook());
         ArrayNode cursors = answer.put("cursor_count", log.cursors().size()).putArray("cursors");
         log.cursors().stream()
                 .limit(MOST_CURSORS)
@@ -78,7 +74,7 @@ record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag) {
                         .put("lag", cursor.lag())
                         .put("lag_ms", lag.lagMs(details.info(), cursor.state().offset()))
                         .put("moved_ms", cursor.state().movedMs()));
-        markIfStale(answer);
+        markIfStale(reads, answer);
     }
 
     private void cursors(Call call, ObjectNode answer) throws ApiException, ServiceException {
@@ -101,7 +97,7 @@ record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag) {
                             .put("lag_ms", reading.lagMs())
                             .put("stalled_ms", reading.stalledMs()));
         });
-        markIfStale(answer);
+        markIfStale(reads, answer);
     }
 
     private void records(Call call, ObjectNode answer) throws ApiException, ServiceException, IOException {
@@ -114,14 +110,14 @@ record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag) {
         try {
             log = reads.open(call.context(), name, Consistency.LOCAL);
         } catch (ServiceException e) {
-            throw lookupFailure(name, e);
+            throw lookupFailure(reads, name, e);
         }
         long from = Math.max(wanted, logs.offsetOfLast(log, last));
         put(log, answer);
         RecordList records = new RecordList(answer.putArray("records"), limit);
         answer.put("from_offset", from)
                 .put("next_offset", from < log.endOffset() ? read(call, log, from, records) : from);
-        markIfStale(answer);
+        markIfStale(reads, answer);
     }
 
     /** Returns the offset at which to continue. */
@@ -148,11 +144,16 @@ record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag) {
                 .put("last_append_ms", log.lastAppendMs());
     }
 
-    private void markIfStale(ObjectNode answer) {
+    static void markIfStale(ReadOperations reads, ObjectNode answer) {
         reads.stale().ifPresent(why -> answer.put("stale", "this node " + why));
     }
 
-    private ApiException lookupFailure(String name, ServiceException failure) {
+    static ApiException lookupFailure(ReadOperations reads, String name, ServiceException failure) {
+        if (failure instanceof ServiceException.IsTopic) {
+            return new ApiException(
+                    ApiException.Code.NOT_FOUND,
+                    "'" + name + "' is a topic; name a partition, or use the routes topic and search");
+        }
         return switch (failure.code()) {
             case LOG_NOT_FOUND ->
                 new ApiException(

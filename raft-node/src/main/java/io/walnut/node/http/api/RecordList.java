@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes records as JSON, with the fields of {@code walnut read --output json}. Long fields are cut, and the list ends early
@@ -53,25 +54,33 @@ final class RecordList {
         for (RecordPage.Run run : page.runs()) {
             record.over(run.bytes());
             for (long offset = run.baseOffset(); next(record, offset); offset++) {
-                if (records.size() == limit || bytes >= MOST_BYTES) {
+                if (isFull()) {
                     return offset;
                 }
                 if (offset >= from) {
-                    add(record, offset, run.timestampMs());
+                    add(null, record, offset, run.timestampMs());
                 }
             }
         }
         return page.nextOffset();
     }
 
-    private static boolean next(BatchView record, long offset) throws ApiException {
+    boolean isFull() {
+        return records.size() == limit || bytes >= MOST_BYTES;
+    }
+
+    static boolean next(BatchView record, long offset) throws ApiException {
         return RecordFields.next(record, offset, message -> new ApiException(ApiException.Code.UNAVAILABLE, message));
     }
 
-    private void add(BatchView record, long offset, long timestampMs) throws IOException {
+    /** @param log the partition of a record of a topic, or null */
+    void add(@Nullable String log, BatchView record, long offset, long timestampMs) throws IOException {
         StringWriter text = new StringWriter();
         try (JsonGenerator json = JSON.createGenerator(text)) {
             json.writeStartObject();
+            if (log != null) {
+                json.writeStringField("log", log);
+            }
             RecordFields.write(
                     json,
                     record,

@@ -22,7 +22,11 @@ public final class ProblemException extends Exception {
         KEY_NOT_FOUND(404),
         METHOD_NOT_ALLOWED(405),
         REQUEST_TIMEOUT(408),
-        UNSUPPORTED_MEDIA_TYPE(415);
+        URI_TOO_LONG(414),
+        UNSUPPORTED_MEDIA_TYPE(415),
+        HEADERS_TOO_LARGE(431),
+        NOT_IMPLEMENTED(501),
+        VERSION_NOT_SUPPORTED(505);
 
         private final int status;
 

@@ -6,7 +6,9 @@ import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFutureListener;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
+import io.grpc.netty.shaded.io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpContent;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpDecoderConfig;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpObject;
@@ -79,6 +81,9 @@ final class RestConnection extends SimpleChannelInboundHandler<HttpObject> {
     private final AtomicInteger queuedBytes = new AtomicInteger();
     private volatile @Nullable RestExchange current;
 
+    /** The client has shut its sending side, and may still wait for responses. */
+    private volatile boolean inputEnded;
+
     /** Owned by {@link #thread}. */
     private ChannelFuture lastWrite;
 
@@ -93,6 +98,7 @@ final class RestConnection extends SimpleChannelInboundHandler<HttpObject> {
     }
 
     void start() {
+        boolean _ = channel.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
         channel.config().setRecvByteBufAllocator(new AdaptiveRecvByteBufAllocator(64, 1024, READ_AHEAD_BYTES));
         channel.pipeline()
                 .addLast(
@@ -157,13 +163,17 @@ final class RestConnection extends SimpleChannelInboundHandler<HttpObject> {
     private @Nullable Part nextRequest() throws IOException {
         current = null;
         long idleSince = System.nanoTime();
-        return await(() -> hasInput() || port.stopping, deadline(), null)
+        return await(() -> hasInput() || inputEnded || port.stopping, deadline(), null)
                 ? take(idleSince + IDLE_AT_STOP.toNanos(), null)
                 : null;
     }
 
     boolean hasInput() {
         return !received.isEmpty();
+    }
+
+    boolean hasInputEnded() {
+        return inputEnded;
     }
 
     /** Closing a socket with unread input resets it, and a client that is still sending would then lose the response. */
@@ -186,8 +196,11 @@ final class RestConnection extends SimpleChannelInboundHandler<HttpObject> {
     /** Returns the next part of the input, or null if the client is too slow. */
     @Nullable
     Part take(long deadlineNanos, @Nullable TransferMemory held) throws IOException {
-        if (!await(this::hasInput, deadlineNanos, held)) {
+        if (!await(() -> hasInput() || inputEnded, deadlineNanos, held)) {
             return null;
+        }
+        if (!hasInput()) {
+            throw new ClosedChannelException();
         }
         Part part = received.remove();
         int left = queuedBytes.addAndGet(-part.weight());
@@ -264,6 +277,15 @@ final class RestConnection extends SimpleChannelInboundHandler<HttpObject> {
 
     private void adjustReading() {
         socket.suspendReading(queuedBytes.get() > READ_AHEAD_BYTES);
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext context, Object event) {
+        if (event instanceof ChannelInputShutdownEvent) {
+            inputEnded = true;
+            wake();
+        }
+        context.fireUserEventTriggered(event);
     }
 
     @Override

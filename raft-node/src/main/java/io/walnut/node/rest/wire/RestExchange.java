@@ -4,6 +4,7 @@ import static io.walnut.node.rest.wire.ProblemException.invalid;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
+import io.grpc.netty.shaded.io.netty.handler.codec.DateFormatter;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.DefaultFullHttpResponse;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.DefaultHttpContent;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.DefaultHttpResponse;
@@ -13,18 +14,29 @@ import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpResponseStatus;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpUtil;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpVersion;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.LastHttpContent;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.TooLongHttpHeaderException;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.TooLongHttpLineException;
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
 import io.walnut.node.security.Permission;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.ServiceException;
+import io.walnut.node.web.RequestText;
+import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.time.Instant;
+import java.util.Date;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.ZipException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,6 +72,7 @@ public final class RestExchange implements CallContext.Source {
     private boolean bodyRead;
     private boolean streaming;
     private boolean keepAlive;
+    private boolean waits;
 
     RestExchange(RestConnection connection, HttpRequest request) {
         this.connection = connection;
@@ -73,13 +86,11 @@ public final class RestExchange implements CallContext.Source {
     boolean run() throws IOException {
         try (requestMemory;
                 responseMemory) {
-            if (isWellFormed()) {
+            ProblemException malformed = checkHead();
+            if (malformed == null) {
                 connection.port.handler.answer(this);
             } else {
-                respond(invalid(
-                                "expected a request of HTTP/1.1 whose URL has no spaces, and whose URL and headers each have at most "
-                                        + RestConnection.MAX_HEAD_BYTES + " bytes")
-                        .response());
+                respond(malformed.response());
             }
             if (streaming) {
                 connection.write(LastHttpContent.EMPTY_LAST_CONTENT, responseMemory);
@@ -89,11 +100,33 @@ public final class RestExchange implements CallContext.Source {
         }
     }
 
-    private boolean isWellFormed() {
+    private @Nullable ProblemException checkHead() {
+        Throwable failure = request.decoderResult().cause();
         String coding = header("transfer-encoding");
-        return request.decoderResult().isSuccess()
-                && request.protocolVersion().majorVersion() == 1
-                && (coding == null || coding.equalsIgnoreCase("chunked"));
+        String tooLong = " more than " + RestConnection.MAX_HEAD_BYTES + " bytes; send data in the body instead";
+        if (failure instanceof TooLongHttpLineException) {
+            return new ProblemException(ProblemException.Kind.URI_TOO_LONG, "the URL has" + tooLong);
+        }
+        if (failure instanceof TooLongHttpHeaderException) {
+            return new ProblemException(ProblemException.Kind.HEADERS_TOO_LARGE, "the headers have" + tooLong);
+        }
+        if (request.protocolVersion().majorVersion() != 1) {
+            return new ProblemException(
+                    ProblemException.Kind.VERSION_NOT_SUPPORTED,
+                    "this port speaks only HTTP/1.1; for gRPC, use the client port");
+        }
+        if (coding != null && !coding.equalsIgnoreCase("chunked")) {
+            return new ProblemException(
+                    ProblemException.Kind.NOT_IMPLEMENTED,
+                    "the only Transfer-Encoding that this port supports is chunked; to compress a body, use Content-Encoding");
+        }
+        if (failure != null) {
+            return invalid("expected a request of HTTP/1.1 with well-formed headers, and a URL without spaces");
+        }
+        return request.protocolVersion().minorVersion() > 0
+                        && request.headers().getAll("host").size() != 1
+                ? invalid("a request of HTTP/1.1 must have one Host header")
+                : null;
     }
 
     // ---- the request
@@ -120,7 +153,7 @@ public final class RestExchange implements CallContext.Source {
     /** Identifies the caller. If it has some permission, lifts the limits for unauthenticated connections. */
     public Caller authenticate(@Nullable String authorization) throws AccessRefusedException {
         Caller caller = connection.socket.identify(authorization);
-        if (caller.may(Permission.STATUS, "")) {
+        if (caller.may(Permission.STATUS, "") || caller.isWebHookSender()) {
             connection.socket.admit(caller);
         }
         return caller;
@@ -141,11 +174,16 @@ public final class RestExchange implements CallContext.Source {
         return connection.socket.refused(call, reason);
     }
 
-    /** Waits for memory, and reads the whole body. Call it at most once. */
+    /** Waits for memory, and reads and decompresses the whole body. Call it at most once. */
     public byte[] readBody() throws IOException, ProblemException {
+        boolean compressed = isCompressed();
         long announced = HttpUtil.getContentLength(request, 0L);
         requireWithinLimit(announced);
-        requestMemory.reserve(BODY_COPIES * (int) announced);
+        if (compressed) {
+            reserveForUnknownLength(announced);
+        } else {
+            requestMemory.reserve(BODY_COPIES * (int) announced);
+        }
         if (HttpUtil.is100ContinueExpected(request)) {
             connection.write(
                     new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE), responseMemory);
@@ -156,15 +194,51 @@ public final class RestExchange implements CallContext.Source {
             RestConnection.Content content = nextContent(deadline);
             int size = body.size() + content.bytes().capacity();
             requireWithinLimit(size);
-            if (BODY_COPIES * size > TransferMemory.FREE_BYTES) {
-                // For a body of unknown length. If reservations grew in steps, they could wait for each other.
-                requestMemory.reserve(BODY_COPIES * connection.port.limits.bodyBytes());
-            }
+            reserveForUnknownLength(size);
             body.writeBytes(content.bytes().array());
+        }
+        if (compressed && body.size() > 0) {
+            body = decompress(body.toByteArray());
         }
         boolean _ = requestMemory.tryUse(BODY_COPIES * body.size());
         enter(Phase.RUNNING);
         return body.toByteArray();
+    }
+
+    /** If reservations grew in steps, they could wait for each other. */
+    private void reserveForUnknownLength(long bytesSoFar) throws IOException, ProblemException {
+        if (BODY_COPIES * bytesSoFar > TransferMemory.FREE_BYTES) {
+            requestMemory.reserve(BODY_COPIES * connection.port.limits.bodyBytes());
+        }
+    }
+
+    private boolean isCompressed() throws ProblemException {
+        String encoding = Objects.requireNonNullElse(header("content-encoding"), "identity");
+        return switch (encoding.toLowerCase(Locale.ROOT)) {
+            case "identity" -> false;
+            case "gzip", "x-gzip" -> true;
+            default ->
+                throw new ProblemException(
+                        ProblemException.Kind.UNSUPPORTED_MEDIA_TYPE,
+                        "the body has the Content-Encoding " + RequestText.quoted(encoding)
+                                + "; expected gzip, or none");
+        };
+    }
+
+    private ByteArrayOutputStream decompress(byte[] compressed) throws IOException, ProblemException {
+        var body = new ByteArrayOutputStream();
+        try (var in = new GZIPInputStream(new ByteArrayInputStream(compressed))) {
+            byte[] part = new byte[4096];
+            for (int read = in.read(part); read >= 0; read = in.read(part)) {
+                requireWithinLimit(body.size() + (long) read);
+                reserveForUnknownLength(body.size() + (long) read);
+                body.write(part, 0, read);
+            }
+        } catch (ZipException | EOFException e) {
+            throw invalid(
+                    "the body has the Content-Encoding gzip, but is not in that format, or is cut off; with curl, send it with --data-binary");
+        }
+        return body;
     }
 
     private RestConnection.Content nextContent(long deadlineNanos) throws IOException, ProblemException {
@@ -243,6 +317,7 @@ public final class RestExchange implements CallContext.Source {
     private HttpResponse withHeaders(HttpResponse head, boolean staysOpen) {
         BROWSER_RULES.forEach(head.headers()::set);
         extraHeaders.forEach(head.headers()::set);
+        head.headers().set("date", DateFormatter.format(Date.from(Instant.now())));
         head.headers().set("connection", staysOpen ? "keep-alive" : "close");
         return head;
     }
@@ -272,7 +347,15 @@ public final class RestExchange implements CallContext.Source {
     }
 
     public boolean isOpen() {
-        return connection.isOpen();
+        return connection.isOpen() && !(waits && connection.hasInputEnded());
+    }
+
+    /**
+     * Notes that the request is about to wait, perhaps for long. From now on, a client that has shut its sending side counts as gone,
+     * because TCP does not tell it from one that has closed the connection.
+     */
+    public void beginWaiting() {
+        waits = true;
     }
 
     // ---- stopping
@@ -288,7 +371,7 @@ public final class RestExchange implements CallContext.Source {
         if (before == Phase.RESPONDING) {
             return null;
         }
-        ServiceException error = before == Phase.RUNNING && !method().equals("GET")
+        ServiceException error = before == Phase.RUNNING && !method().equals("GET") && !method().equals("HEAD")
                 ? ServiceException.of(
                         ServiceException.Code.OUTCOME_UNKNOWN,
                         "this node is stopping, and the change may have been applied")

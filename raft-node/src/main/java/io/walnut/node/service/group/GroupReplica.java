@@ -20,6 +20,7 @@ import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.Backlogs;
@@ -173,11 +174,10 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     }
 
     @Override
-    public Optional<RecordPage.Run> newestRecord(LogInfo log, ByteBuffer key, long deadlineNanos)
-            throws ServiceException {
+    public Optional<KeyWrite> newestWrite(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException {
         try {
-            Optional<RecordPage.Run> newest = keys.newest(log.id(), key, deadlineNanos);
-            return newest.isPresent() && hasExpired(newest.get()) ? Optional.empty() : newest;
+            Optional<RecordPage.Run> newest = keys.newest(log.id(), key, true, deadlineNanos);
+            return newest.isEmpty() ? Optional.empty() : Optional.of(new KeyWrite(newest.get(), isLive(newest.get())));
         } catch (IOException | MalformedRecordException e) {
             throw keysUnreadable(log, e);
         } catch (TimeoutException e) {
@@ -189,14 +189,14 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
         }
     }
 
-    private boolean hasExpired(RecordPage.Run run) throws MalformedRecordException, ServiceException {
+    private boolean isLive(RecordPage.Run run) throws MalformedRecordException, ServiceException {
         BatchView record = new BatchView().over(run.bytes().duplicate());
         if (!record.next() || record.timeToLiveMs() == BatchWriter.FOR_EVER) {
-            return false;
+            return !record.deletes();
         }
         long nowMs = group.expiryTimeMs()
                 .orElseThrow(() -> ServiceException.askAnotherNode(nodeId, "has not heard the clocks of a majority"));
-        return record.isExpired(run.timestampMs(), nowMs);
+        return !record.deletes() && !record.isExpired(run.timestampMs(), nowMs);
     }
 
     @Override
@@ -222,6 +222,11 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     @Override
     public Optional<LogInfo> idempotencyLog() {
         return pages.index().idempotencyLog();
+    }
+
+    @Override
+    public boolean isRepeat(KeyChecks.Idempotency key, long nowMs) {
+        return pages.index().isRepeat(key, nowMs);
     }
 
     @Override

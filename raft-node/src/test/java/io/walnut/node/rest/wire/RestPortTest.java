@@ -80,7 +80,7 @@ class RestPortTest {
     }
 
     private static String post(String header) {
-        return "POST / HTTP/1.1\r\nConnection: close\r\n" + header + "\r\n\r\n";
+        return "POST / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n" + header + "\r\n\r\n";
     }
 
     private void assertEchoes(int bytes) throws IOException {
@@ -91,7 +91,7 @@ class RestPortTest {
     @Test
     void pipelinedRequestsAreAnsweredInOrder() throws Exception {
         open(LONG, LONG);
-        String requests = "POST / HTTP/1.1\r\nContent-Length: 5\r\n\r\nfirst".repeat(5)
+        String requests = "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nfirst".repeat(5)
                 + "POST / HTTP/1.0\r\nContent-Length: 4\r\n\r\nlast";
         assertThat(rest(send(requests)))
                 .matches("(?s)(HTTP/1.1 200.*?\r\n5\r\nfirst\r\n0\r\n\r\n){5}HTTP/1.1 200.*\r\n\r\nlast");
@@ -155,7 +155,7 @@ class RestPortTest {
     @Test
     void aStalledReaderLosesItsMemoryWhenAnotherNeedsIt() throws Exception {
         open(LONG, SHORT);
-        var _ = send("GET /endless HTTP/1.1\r\n\r\n");
+        var _ = send("GET /endless HTTP/1.1\r\nHost: a\r\n\r\n");
         await("the memory is taken", () -> metrics.restHeldBytes.sum() == 4 * BODY_BYTES);
         assertEchoes(10_000);
         assertThat(metrics.restDisconnects.getCount()).isEqualTo(1);
@@ -164,6 +164,6 @@ class RestPortTest {
     @Test
     void anIdleConnectionIsClosed() throws Exception {
         open(Duration.ofSeconds(2), LONG);
-        assertThat(rest(send("GET / HTTP/1.1\r\n\r\n"))).contains("keep-alive");
+        assertThat(rest(send("GET / HTTP/1.1\r\nHost: a\r\n\r\n"))).contains("keep-alive");
     }
 }

@@ -2,6 +2,7 @@ package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.Bytes;
 import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.AppendOutcome;
@@ -14,7 +15,6 @@ import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.state.LogState;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
@@ -35,7 +35,7 @@ final class IdempotencyKeys {
     /** The appends are copied when this many wait. */
     static final int MIN_TO_STORE = 1 << 11;
 
-    static final long DEFAULT_WINDOW_MS = Duration.ofHours(24).toMillis();
+    static final long DEFAULT_WINDOW_MS = LogPolicy.NONE.effectiveIdempotencyWindowMs();
 
     private static final int WINDOW_CLASSES = 63;
 
@@ -86,6 +86,11 @@ final class IdempotencyKeys {
                         Reason.TOO_MANY_KEYS,
                         MAX_IN_HEAP + " idempotency keys are waiting to be stored, which is the maximum",
                         0);
+    }
+
+    synchronized boolean isRepeat(KeyChecks.Idempotency key, long nowMs) {
+        FirstAppend first = byId.getOrDefault(key.id(), key.earlier());
+        return first != null && isInUse(first, nowMs) && first.contentHash() == key.contentHash();
     }
 
     /** Compares visible times, so that a clock that was ahead for a while does not end the window. */

@@ -41,6 +41,7 @@ import io.walnut.wal.logs.command.Command.Transaction;
 import io.walnut.wal.logs.command.Command.Trim;
 import io.walnut.wal.logs.command.Command.Upgrade;
 import io.walnut.wal.logs.command.FirstAppend;
+import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.image.Image;
@@ -905,6 +906,11 @@ public final class LogStateMachine implements LogSeries.Logs {
     /** Returns a number that rises after each append to a compacted log, for {@code KeyChecks.Condition}. */
     public long keyWriteCount() {
         return keys.writes.count();
+    }
+
+    /** Returns whether a batch with this idempotency key would be recognised as a repeat at a time. */
+    public boolean isRepeat(KeyChecks.Idempotency key, long nowMs) {
+        return keys.idempotency.isRepeat(key, nowMs);
     }
 
     /** Returns the internal log that holds a {@link FirstAppend} for each idempotency key. Empty while these keys are few. */

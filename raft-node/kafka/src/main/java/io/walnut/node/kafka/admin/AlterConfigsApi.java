@@ -139,7 +139,10 @@ final class AlterConfigsApi {
     }
 
     private void alterTopic(CallContext call, Alteration asked) throws ServiceException {
-        Set<String> named = asked.edits.stream().map(Edit::name).collect(Collectors.toSet());
+        // A client that replaces all settings repeats those that it has read, which may be the strictest of any
+        // partition.
+        Set<String> named =
+                asked.replace ? Set.of() : asked.edits.stream().map(Edit::name).collect(Collectors.toSet());
         dynamic.runTopicChange(() -> changeTopic(
                 call,
                 access.require(call, asked.name),
@@ -158,7 +161,7 @@ final class AlterConfigsApi {
             UnaryOperator<TopicDeclaration> change)
             throws ServiceException {
         locked(topic.name(), () -> {
-            LogSeries series = topics.recount(topic).series();
+            LogSeries series = topics.find(topic.id()).orElse(topic).series(); // it may have grown meanwhile
             LogCatalog.authorize(call, ServiceOperation.ALTER, series, 0);
             TopicDeclaration before = TopicDeclaration.read(logs, topic);
             TopicDeclaration after = change.apply(before);

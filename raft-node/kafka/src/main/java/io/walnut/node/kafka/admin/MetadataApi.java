@@ -251,10 +251,8 @@ final class MetadataApi {
             } else if (each.topic.partitions() > room) {
                 limited.add(each.failed(Errors.POLICY_VIOLATION));
             } else {
-                int count = Math.min(
-                        Topics.MAX_PARTITIONS, topics.recount(each.topic).partitions());
-                limited.add(Found.of(new Topic(each.topic.name(), each.id, count, each.topic.plain())));
-                room -= count;
+                limited.add(each);
+                room -= each.topic.partitions();
             }
         }
         return limited;

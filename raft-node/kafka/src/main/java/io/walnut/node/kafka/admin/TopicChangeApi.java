@@ -183,7 +183,7 @@ final class TopicChangeApi {
 
     private void growTopic(CallContext call, CreatePartitionsTopic asked, boolean validateOnly)
             throws ServiceException {
-        Topic topic = topics.recount(access.require(call, asked.name()));
+        Topic topic = access.require(call, asked.name());
         if (topic.plain()) {
             throw new InvalidPartitionsException("topic '" + topic.name()
                     + "' is a single log, and cannot get more partitions; create another topic with a Kafka client");
@@ -221,8 +221,7 @@ final class TopicChangeApi {
         if ((asked.name() == null) == asked.topicId().equals(Uuid.ZERO_UUID)) {
             throw new InvalidRequestException("expected either the name or the id of a topic");
         }
-        Topic topic = topics.recount(
-                asked.name() == null ? access.require(call, asked.topicId()) : access.require(call, asked.name()));
+        Topic topic = asked.name() == null ? access.require(call, asked.topicId()) : access.require(call, asked.name());
         logs.delete(call.withRequest(() -> "partitions=" + topic.partitions()), topic.series());
         result.setName(topic.name()).setTopicId(topic.id());
     }

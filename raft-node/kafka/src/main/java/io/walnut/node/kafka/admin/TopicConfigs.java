@@ -117,7 +117,7 @@ final class TopicConfigs {
         return changes;
     }
 
-    /** Returns the stored settings of a topic, with the changes that other protocols have made to its first log. */
+    /** Returns the stored settings of a topic, with the changes that other protocols have made to its logs. */
     static Map<String, String> inEffect(Map<String, String> stored, Map<Setting, Long> actual) {
         Map<String, String> configs = new HashMap<>(stored);
         List<String> policy = cleanupPolicy(configs);

@@ -31,7 +31,8 @@ record TopicDeclaration(
     static TopicDeclaration read(LogCatalog logs, Topic topic) {
         String attributes = logs.attributes(topic.firstLogId());
         Map<String, String> stored = StoredConfigs.decode(attributes);
-        Map<String, String> own = TopicConfigs.inEffect(stored, logs.storageSettings(topic.firstLogId()));
+        Map<String, String> own =
+                TopicConfigs.inEffect(stored, logs.settings(topic.series()).values());
         own.keySet().removeIf(name -> name.startsWith("walnut."));
         Map<String, String> inherited = new TreeMap<>();
         for (String name : ConfigSchema.items(stored.getOrDefault(INHERITED, ""))) {

@@ -6,6 +6,7 @@ import com.google.common.util.concurrent.RateLimiter;
 import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.lag.ExternalCursor;
+import io.walnut.node.service.ConsumerGroup;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
 import io.walnut.wal.logs.LogInfo;
@@ -13,7 +14,6 @@ import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.CursorMove;
 import io.walnut.wal.logs.state.CursorState;
-import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -28,13 +28,6 @@ import java.util.stream.Collectors;
 import org.apache.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestGroup;
 import org.apache.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestTopics;
 import org.apache.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponseGroup;
-import org.apache.kafka.common.network.ClientInformation;
-import org.apache.kafka.common.network.ListenerName;
-import org.apache.kafka.common.protocol.ApiKeys;
-import org.apache.kafka.common.requests.RequestContext;
-import org.apache.kafka.common.requests.RequestHeader;
-import org.apache.kafka.common.security.auth.KafkaPrincipal;
-import org.apache.kafka.common.security.auth.SecurityProtocol;
 import org.apache.kafka.coordinator.group.GroupCoordinator;
 import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
 import org.slf4j.Logger;
@@ -46,19 +39,10 @@ import org.slf4j.LoggerFactory;
  */
 final class CursorCopy {
     private static final Logger LOG = LoggerFactory.getLogger(CursorCopy.class);
-    private static final String PREFIX = "kafka/";
+    private static final String PREFIX = ConsumerGroup.KAFKA_PREFIX;
     private static final int READABLE_CHARACTERS = 200;
     private static final int MAX_KEYS_PER_ROUND = 20_000;
     private static final int MAX_MOVE_BYTES = 64 + LogName.MAX_LENGTH;
-    private static final RequestContext OWN_REQUEST = new RequestContext(
-            new RequestHeader(ApiKeys.OFFSET_FETCH, (short) 9, "", 0),
-            "",
-            InetAddress.getLoopbackAddress(),
-            KafkaPrincipal.ANONYMOUS,
-            new ListenerName(""),
-            SecurityProtocol.PLAINTEXT,
-            ClientInformation.EMPTY,
-            false);
 
     /** Half of the cursors that a log can have, so that short-lived groups cannot lock Walnut's own consumers out. */
     private static final int MAX_CURSORS = 500;
@@ -210,7 +194,7 @@ final class CursorCopy {
                 .setTopicId(topic.id())
                 .setPartitionIndexes(List.of(key.partition()));
         return coordinator.fetchOffsets(
-                OWN_REQUEST,
+                Groups.OWN_REQUEST,
                 new OffsetFetchRequestGroup().setGroupId(key.group()).setTopics(List.of(partition)),
                 false);
     }

@@ -16,6 +16,7 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.cluster.ClusterOperations;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.record.MalformedRecordException;
+import java.net.InetAddress;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -25,6 +26,13 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.apache.kafka.common.errors.CoordinatorNotAvailableException;
 import org.apache.kafka.common.errors.NotCoordinatorException;
+import org.apache.kafka.common.network.ClientInformation;
+import org.apache.kafka.common.network.ListenerName;
+import org.apache.kafka.common.protocol.ApiKeys;
+import org.apache.kafka.common.requests.RequestContext;
+import org.apache.kafka.common.requests.RequestHeader;
+import org.apache.kafka.common.security.auth.KafkaPrincipal;
+import org.apache.kafka.common.security.auth.SecurityProtocol;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,6 +45,17 @@ import org.slf4j.LoggerFactory;
 public final class Groups implements AutoCloseable {
     /** The log that holds groups and offsets. */
     public static final String LOG_NAME = "_kafka/groups";
+
+    /** The context of the requests that the node itself makes to the coordinator. */
+    static final RequestContext OWN_REQUEST = new RequestContext(
+            new RequestHeader(ApiKeys.OFFSET_FETCH, (short) 9, "", 0),
+            "",
+            InetAddress.getLoopbackAddress(),
+            KafkaPrincipal.ANONYMOUS,
+            new ListenerName(""),
+            SecurityProtocol.PLAINTEXT,
+            ClientInformation.EMPTY,
+            false);
 
     private static final Logger LOG = LoggerFactory.getLogger(Groups.class);
     private static final Duration WAIT_FOR_LOAD = Duration.ofSeconds(5);
@@ -111,6 +130,7 @@ public final class Groups implements AutoCloseable {
         new OffsetApi(this, access, topics, service.catalog()).addTo(apis);
         new TransactionalOffsetApi(this, access, service.transactions(), guard).addTo(apis);
         new GroupAdminApi(this, access, service.catalog()).addTo(apis);
+        service.groups().include(new ManagedGroups(this, access, topics, service.catalog()));
     }
 
     /** Returns the coordinator, and waits a while if it is being loaded. */

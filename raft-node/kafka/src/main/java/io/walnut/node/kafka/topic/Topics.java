@@ -4,6 +4,7 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.security.Scope;
 import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.TopicNames;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.LogSeries;
@@ -28,7 +29,6 @@ public final class Topics {
     /** The limit for one topic. librdkafka accepts no more, and Kafka's longest topic name leaves five digits in the name of a log. */
     public static final int MAX_PARTITIONS = LogSeries.MAX_LOGS;
 
-    private static final int MAX_DIGITS = 5;
     private static final String RESERVED = "_kafka";
 
     private final LogCatalog logs;
@@ -79,7 +79,7 @@ public final class Topics {
         return topic + "/" + partition;
     }
 
-    /** Returns the topic of that name. Empty for an invalid name, too. Takes time logarithmic in the number of partitions. */
+    /** Returns the topic of that name. Empty for an invalid name, too. */
     public Optional<Topic> find(String name) {
         return isReserved(name) ? Optional.empty() : partitionedTopic(name).or(() -> plainTopic(name));
     }
@@ -130,7 +130,7 @@ public final class Topics {
         private @Nullable Topic latest;
 
         void visit(LogInfo log, Consumer<Topic> found) {
-            int partition = partitionNumber(log.name());
+            int partition = TopicNames.partitionNumber(log.name());
             if (latest != null
                     && partition > 0
                     && partition < latest.partitions()
@@ -144,21 +144,9 @@ public final class Topics {
         }
     }
 
-    /**
-     * Returns the topic with its partitions up to the first missing one, in linear time. The other methods may count beyond that one if
-     * the log of a partition was deleted on its own.
-     */
-    public Topic recount(Topic topic) {
-        int count = 1;
-        while (!topic.plain() && exists(topic.logName(count))) {
-            count++;
-        }
-        return new Topic(topic.name(), topic.id(), count, topic.plain());
-    }
-
     private Optional<Topic> partitionedTopic(String name) {
         return logs.find(partitionLog(name, 0))
-                .map(first -> new Topic(name, id(first), logs.countPartitions(name), false))
+                .map(first -> new Topic(name, id(first), logs.names().count(name), false))
                 .filter(topic -> topic.partitions() > 0);
     }
 
@@ -168,26 +156,10 @@ public final class Topics {
 
     /** Returns the topic {@code x} if the log is {@code x/N} and one of its partitions. */
     private Optional<Topic> parent(String log) {
-        int partition = partitionNumber(log);
+        int partition = TopicNames.partitionNumber(log);
         return partition < 0
                 ? Optional.empty()
-                : partitionedTopic(log.substring(0, log.lastIndexOf('/')))
-                        .filter(topic -> partition < topic.partitions());
-    }
-
-    /** Returns the number after the last slash, or -1 unless {@link #partitionLog} could have written it. */
-    private static int partitionNumber(String log) {
-        int start = log.lastIndexOf('/') + 1;
-        int digits = log.length() - start;
-        if (start == 0 || digits == 0 || digits > MAX_DIGITS || (digits > 1 && log.charAt(start) == '0')) {
-            return -1;
-        }
-        for (int i = start; i < log.length(); i++) {
-            if (log.charAt(i) < '0' || log.charAt(i) > '9') {
-                return -1;
-            }
-        }
-        return Integer.parseInt(log, start, log.length(), 10);
+                : partitionedTopic(TopicNames.parent(log)).filter(topic -> partition < topic.partitions());
     }
 
     private boolean exists(String log) {

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
-import io.walnut.client.WalnutException;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
 import io.walnut.node.kafka.topic.Topics;
@@ -167,10 +166,12 @@ class TopicAdminTest {
 
     @Test
     void topicEndsAtItsFirstMissingPartition() throws Exception {
-        create("gap", 6, Map.of()).get();
-        assertThatThrownBy(() -> cluster.walnut().delete("gap/3")).isInstanceOf(WalnutException.Refused.class);
-        cluster.walnut().forceDelete("gap/3");
+        for (int number : List.of(0, 1, 2, 4, 5)) {
+            cluster.walnut().createLog("gap/" + number);
+        }
 
+        assertThat(describe("gap/4").get().partitions()).hasSize(1);
+        assertThat(cluster.walnut().partitioned("gap").logs()).hasSize(3);
         assertThat(describe("gap").get().partitions()).hasSize(3);
         admin.deleteTopics(List.of("gap")).all().get();
         assertThat(cluster.walnut().list("gap")).hasSize(2);

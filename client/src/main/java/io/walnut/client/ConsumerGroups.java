@@ -1,0 +1,171 @@
+package io.walnut.client;
+
+import io.walnut.protocol.v1.DeleteGroupRequest;
+import io.walnut.protocol.v1.DeleteGroupResponse;
+import io.walnut.protocol.v1.DescribeGroupRequest;
+import io.walnut.protocol.v1.DescribeGroupResponse;
+import io.walnut.protocol.v1.GroupServiceGrpc;
+import io.walnut.protocol.v1.GroupTotals;
+import io.walnut.protocol.v1.ListGroupsRequest;
+import io.walnut.protocol.v1.ListGroupsResponse;
+import io.walnut.protocol.v1.SeekGroupRequest;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lists, describes, moves and deletes consumer groups. A group is the cursors of one name in all logs, such as those of {@linkplain Worker
+ * workers}, or a Kafka group. The name of a Kafka group has the prefix {@code kafka/}. A method that is given an unknown group throws
+ * {@link WalnutException.LogNotFound}. Obtained from {@link Walnut#groups}. Thread-safe.
+ */
+public final class ConsumerGroups {
+    /** How the consumers keep their positions. */
+    public enum Kind {
+        /** They move a cursor themselves. */
+        CURSOR,
+        /** They are {@linkplain Worker workers}. */
+        WORKER,
+        /** They are Kafka's consumers. */
+        KAFKA
+    }
+
+    /**
+     * The totals of a group, in the logs that the caller may see.
+     *
+     * @param topics the first 20 topics and logs in which the group has a position
+     * @param lag the number of unread records
+     * @param lagTime the age of the oldest unread record
+     */
+    public record Summary(
+            String name, Kind kind, List<String> topics, int members, int aliveMembers, long lag, Duration lagTime) {}
+
+    /**
+     * A consumer.
+     *
+     * @param alive false for a worker whose lease has expired. Kafka's coordinator removes such a member instead
+     * @param client the client id and address of a Kafka consumer, or empty
+     */
+    public record Member(String id, boolean alive, String client) {}
+
+    /**
+     * The next record of a group in one log.
+     *
+     * @param member the id of the member that has the log, or empty
+     */
+    public record Position(String log, long offset, long endOffset, long lag, Duration lagTime, String member) {}
+
+    /** A group with its members and positions. */
+    public record Description(Summary summary, List<Member> members, List<Position> positions) {}
+
+    /**
+     * The effect of a seek on one log.
+     *
+     * @param from empty if the group had no position in the log
+     * @param lag after the seek
+     */
+    public record Move(String log, OptionalLong from, long to, long lag) {}
+
+    private final ClusterAccess cluster;
+    private final RetryingCaller caller;
+
+    ConsumerGroups(ClusterAccess cluster) {
+        this.cluster = cluster;
+        this.caller = new RetryingCaller(cluster);
+    }
+
+    /** Returns all groups, sorted by name. */
+    public List<Summary> list() {
+        List<Summary> groups = new ArrayList<>();
+        var request = ListGroupsRequest.newBuilder();
+        do {
+            ListGroupsResponse page = caller.call(GroupServiceGrpc.getListGroupsMethod(), request.build());
+            page.getGroupsList().forEach(totals -> groups.add(summary(totals)));
+            request.setAfter(page.getNextAfter());
+        } while (!request.getAfter().isEmpty());
+        return groups;
+    }
+
+    /** Returns a group with its members and positions. */
+    public Description describe(String group) {
+        DescribeGroupResponse answer = caller.call(
+                GroupServiceGrpc.getDescribeGroupMethod(),
+                DescribeGroupRequest.newBuilder().setName(group).build());
+        return new Description(
+                summary(answer.getTotals()),
+                answer.getMembersList().stream()
+                        .map(member -> new Member(member.getId(), member.getAlive(), member.getClient()))
+                        .toList(),
+                answer.getPositionsList().stream()
+                        .map(at -> new Position(
+                                at.getLog(),
+                                at.getOffset(),
+                                at.getEndOffset(),
+                                at.getLag(),
+                                Duration.ofMillis(at.getLagMs()),
+                                at.getMember()))
+                        .toList());
+    }
+
+    /**
+     * Moves a group.
+     *
+     * @param log a log or topic, which the group need not have read before; null for all of the group's logs
+     * @throws WalnutException.Refused if the group has a live member
+     */
+    public List<Move> seek(String group, @Nullable String log, OffsetSelector to) {
+        return seek(group, log, to, false);
+    }
+
+    /** Returns what {@link #seek} would do, and changes nothing. */
+    public List<Move> planSeek(String group, @Nullable String log, OffsetSelector to) {
+        return seek(group, log, to, true);
+    }
+
+    private List<Move> seek(String group, @Nullable String log, OffsetSelector to, boolean dryRun) {
+        var request = SeekGroupRequest.newBuilder()
+                .setName(group)
+                .setLog(log == null ? "" : LogNames.check(log))
+                .setTo(to.protocol)
+                .setDryRun(dryRun);
+        return caller.call(GroupServiceGrpc.getSeekGroupMethod(), request.build()).getMovesList().stream()
+                .map(move -> new Move(
+                        move.getLog(),
+                        move.hasFromOffset() ? OptionalLong.of(move.getFromOffset()) : OptionalLong.empty(),
+                        move.getToOffset(),
+                        move.getLag()))
+                .toList();
+    }
+
+    /**
+     * Deletes the positions of a group.
+     *
+     * @throws WalnutException.Refused if the group has a live member
+     */
+    public void delete(String group) {
+        DeleteGroupResponse unused = caller.call(
+                GroupServiceGrpc.getDeleteGroupMethod(),
+                DeleteGroupRequest.newBuilder().setName(group).build(),
+                cluster.newDeadline(),
+                failure -> failure instanceof WalnutException.LogNotFound
+                        ? DeleteGroupResponse.getDefaultInstance()
+                        : null);
+    }
+
+    private static Summary summary(GroupTotals totals) {
+        Kind kind = switch (totals.getKind()) {
+            case CONSUMER_KIND_WORKER -> Kind.WORKER;
+            case CONSUMER_KIND_KAFKA -> Kind.KAFKA;
+            case CONSUMER_KIND_CURSOR, UNRECOGNIZED -> Kind.CURSOR;
+        };
+        return new Summary(
+                totals.getName(),
+                kind,
+                List.copyOf(totals.getTopicsList()),
+                totals.getMembers(),
+                totals.getAliveMembers(),
+                totals.getLag(),
+                Duration.ofMillis(totals.getLagMs()));
+    }
+}

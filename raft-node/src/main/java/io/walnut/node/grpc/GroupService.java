@@ -1,0 +1,120 @@
+package io.walnut.node.grpc;
+
+import io.grpc.BindableService;
+import io.grpc.ServerServiceDefinition;
+import io.grpc.stub.StreamObserver;
+import io.walnut.node.service.ConsumerGroup;
+import io.walnut.node.service.GroupOperations;
+import io.walnut.node.service.NodeService;
+import io.walnut.protocol.v1.ConsumerKind;
+import io.walnut.protocol.v1.DeleteGroupRequest;
+import io.walnut.protocol.v1.DeleteGroupResponse;
+import io.walnut.protocol.v1.DescribeGroupRequest;
+import io.walnut.protocol.v1.DescribeGroupResponse;
+import io.walnut.protocol.v1.GroupServiceGrpc;
+import io.walnut.protocol.v1.GroupTotals;
+import io.walnut.protocol.v1.ListGroupsRequest;
+import io.walnut.protocol.v1.ListGroupsResponse;
+import io.walnut.protocol.v1.SeekGroupRequest;
+import io.walnut.protocol.v1.SeekGroupResponse;
+
+/** Translates the gRPC calls on consumer groups into operations of the service layer. All handlers run in virtual threads. */
+final class GroupService implements GroupServiceGrpc.AsyncService, BindableService {
+    private static final int MAX_TOPICS = 20;
+
+    private final GroupOperations groups;
+    private final GrpcErrors errors;
+
+    GroupService(NodeService service, GrpcErrors errors) {
+        this.groups = service.groups();
+        this.errors = errors;
+    }
+
+    @Override
+    public ServerServiceDefinition bindService() {
+        return GroupServiceGrpc.bindService(this);
+    }
+
+    @Override
+    public void listGroups(ListGroupsRequest request, StreamObserver<ListGroupsResponse> client) {
+        errors.answer(client, () -> {
+            GroupOperations.Listed page = groups.list(CallContexts.current(), request.getAfter());
+            return ListGroupsResponse.newBuilder()
+                    .addAllGroups(
+                            page.groups().stream().map(GroupService::totals).toList())
+                    .setNextAfter(page.nextAfter())
+                    .build();
+        });
+    }
+
+    @Override
+    public void describeGroup(DescribeGroupRequest request, StreamObserver<DescribeGroupResponse> client) {
+        errors.answer(client, () -> {
+            ConsumerGroup group = groups.describe(CallContexts.current(), request.getName());
+            var response = DescribeGroupResponse.newBuilder().setTotals(totals(group));
+            group.members()
+                    .forEach(member -> response.addMembersBuilder()
+                            .setId(member.id())
+                            .setAlive(member.alive())
+                            .setClient(member.client()));
+            group.positions()
+                    .forEach(position -> response.addPositionsBuilder()
+                            .setLog(position.log())
+                            .setOffset(position.offset())
+                            .setEndOffset(position.endOffset())
+                            .setLag(position.lag())
+                            .setLagMs(position.lagMs())
+                            .setMember(position.member()));
+            return response.build();
+        });
+    }
+
+    @Override
+    public void seekGroup(SeekGroupRequest request, StreamObserver<SeekGroupResponse> client) {
+        errors.answer(client, () -> {
+            var response = SeekGroupResponse.newBuilder();
+            for (GroupOperations.Move move : groups.seek(
+                    CallContexts.current(request),
+                    request.getName(),
+                    request.getLog(),
+                    LogMessages.offsetSpec(request.getTo()),
+                    request.getDryRun())) {
+                var added = response.addMovesBuilder()
+                        .setLog(move.log())
+                        .setToOffset(move.to())
+                        .setLag(move.lag());
+                move.from().ifPresent(added::setFromOffset);
+            }
+            return response.build();
+        });
+    }
+
+    @Override
+    public void deleteGroup(DeleteGroupRequest request, StreamObserver<DeleteGroupResponse> client) {
+        errors.answer(client, () -> {
+            groups.delete(CallContexts.current(request), request.getName());
+            return DeleteGroupResponse.getDefaultInstance();
+        });
+    }
+
+    private static GroupTotals totals(ConsumerGroup group) {
+        return GroupTotals.newBuilder()
+                .setName(group.name())
+                .setKind(ConsumerKind.valueOf("CONSUMER_KIND_" + group.kind()))
+                .addAllTopics(group.positions().stream()
+                        .map(ConsumerGroup.Position::topic)
+                        .distinct()
+                        .limit(MAX_TOPICS)
+                        .toList())
+                .setMembers(group.members().size())
+                .setAliveMembers((int) group.aliveMembers())
+                .setLag(group.positions().stream()
+                        .mapToLong(ConsumerGroup.Position::lag)
+                        .sum())
+                .setLagMs(group.positions().stream()
+                        .mapToLong(ConsumerGroup.Position::lagMs)
+                        .max()
+                        .orElse(0))
+                .build();
+    }
+}

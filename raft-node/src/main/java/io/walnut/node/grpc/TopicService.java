@@ -1,0 +1,185 @@
+package io.walnut.node.grpc;
+
+import io.grpc.BindableService;
+import io.grpc.ServerServiceDefinition;
+import io.grpc.stub.StreamObserver;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.Consistency;
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.SettingValues;
+import io.walnut.node.service.TopicDescription;
+import io.walnut.node.service.TopicName;
+import io.walnut.node.service.TopicOperations;
+import io.walnut.node.service.TopicRouter;
+import io.walnut.node.service.TopicSummary;
+import io.walnut.protocol.v1.AlterTopicRequest;
+import io.walnut.protocol.v1.AlterTopicResponse;
+import io.walnut.protocol.v1.AppendRequest;
+import io.walnut.protocol.v1.DeleteTopicRequest;
+import io.walnut.protocol.v1.DeleteTopicResponse;
+import io.walnut.protocol.v1.DescribeTopicRequest;
+import io.walnut.protocol.v1.DescribeTopicResponse;
+import io.walnut.protocol.v1.FindOffsetsRequest;
+import io.walnut.protocol.v1.FindOffsetsResponse;
+import io.walnut.protocol.v1.GrowTopicRequest;
+import io.walnut.protocol.v1.GrowTopicResponse;
+import io.walnut.protocol.v1.ListTopicsRequest;
+import io.walnut.protocol.v1.ListTopicsResponse;
+import io.walnut.protocol.v1.RouteRecordsRequest;
+import io.walnut.protocol.v1.RouteRecordsResponse;
+import io.walnut.protocol.v1.TopicReference;
+import io.walnut.protocol.v1.TopicServiceGrpc;
+import io.walnut.protocol.v1.TopicTotals;
+import io.walnut.protocol.v1.TrimTopicRequest;
+import io.walnut.protocol.v1.TrimTopicResponse;
+import io.walnut.wal.logs.command.LogSeries;
+
+/** Translates the gRPC calls on topics into operations of the service layer. All handlers run in virtual threads. */
+final class TopicService implements TopicServiceGrpc.AsyncService, BindableService {
+    private final NodeService service;
+    private final TopicOperations topics;
+    private final GrpcErrors errors;
+
+    TopicService(NodeService service, GrpcErrors errors) {
+        this.service = service;
+        this.topics = service.topics();
+        this.errors = errors;
+    }
+
+    @Override
+    public ServerServiceDefinition bindService() {
+        return TopicServiceGrpc.bindService(this);
+    }
+
+    @Override
+    public void describeTopic(DescribeTopicRequest request, StreamObserver<DescribeTopicResponse> client) {
+        errors.answer(client, () -> {
+            TopicDescription topic = topics.describe(
+                    CallContexts.current(), name(request.getTopic()), ReadStream.consistency(request.getConsistency()));
+            return DescribeTopicResponse.newBuilder()
+                    .setTotals(totals(topic.summary()))
+                    .addAllLogs(topic.logs().stream().map(LogMessages::protocol).toList())
+                    .setBytes(topic.bytes())
+                    .setSettings(LogMessages.protocol(topic.settings().values()))
+                    .addAllDifferingSettings(topic.settings().differing().stream()
+                            .map(SettingValues::name)
+                            .toList())
+                    .setWebHook(LogMessages.protocol(topic.webHook()))
+                    .putAllLag(topic.lagByGroup())
+                    .build();
+        });
+    }
+
+    @Override
+    public void listTopics(ListTopicsRequest request, StreamObserver<ListTopicsResponse> client) {
+        errors.answer(client, () -> {
+            TopicOperations.Page page = topics.list(
+                    CallContexts.current(),
+                    request.getPrefix(),
+                    "",
+                    request.getAfter(),
+                    0,
+                    ReadStream.consistency(request.getConsistency()));
+            return ListTopicsResponse.newBuilder()
+                    .addAllTopics(
+                            page.topics().stream().map(TopicService::totals).toList())
+                    .setNextAfter(page.nextAfter().orElse(""))
+                    .build();
+        });
+    }
+
+    @Override
+    public void alterTopic(AlterTopicRequest request, StreamObserver<AlterTopicResponse> client) {
+        errors.answer(client, () -> {
+            topics.alter(
+                    CallContexts.current(request),
+                    name(request.getTopic()),
+                    LogMessages.settings(request.getSettings()),
+                    LogMessages.webHook(request.getWebHook()));
+            return AlterTopicResponse.getDefaultInstance();
+        });
+    }
+
+    @Override
+    public void growTopic(GrowTopicRequest request, StreamObserver<GrowTopicResponse> client) {
+        errors.answer(client, () -> {
+            topics.grow(CallContexts.current(request), name(request.getTopic()), request.getPartitions());
+            return GrowTopicResponse.getDefaultInstance();
+        });
+    }
+
+    @Override
+    public void trimTopic(TrimTopicRequest request, StreamObserver<TrimTopicResponse> client) {
+        errors.answer(client, () -> {
+            topics.trim(
+                    CallContexts.current(request),
+                    name(request.getTopic()),
+                    LogMessages.offsetSpec(request.getBefore()));
+            return TrimTopicResponse.getDefaultInstance();
+        });
+    }
+
+    @Override
+    public void deleteTopic(DeleteTopicRequest request, StreamObserver<DeleteTopicResponse> client) {
+        errors.answer(client, () -> {
+            topics.delete(CallContexts.current(request), name(request.getTopic()));
+            return DeleteTopicResponse.getDefaultInstance();
+        });
+    }
+
+    @Override
+    public void findOffsets(FindOffsetsRequest request, StreamObserver<FindOffsetsResponse> client) {
+        errors.answer(client, () -> {
+            CallContext call = CallContexts.current();
+            Consistency consistency = ReadStream.consistency(request.getConsistency());
+            LogSeries series = topics.find(call, ServiceOperation.READ, name(request.getTopic()), consistency);
+            var response = FindOffsetsResponse.newBuilder().setPartitions(series.count());
+            topics.offsets(call, ServiceOperation.READ, series, LogMessages.offsetSpec(request.getAt()), consistency)
+                    .forEach(found -> response.addOffsets(found.offset()));
+            return response.build();
+        });
+    }
+
+    @Override
+    public void routeRecords(RouteRecordsRequest request, StreamObserver<RouteRecordsResponse> client) {
+        errors.answer(client, () -> {
+            var append = AppendRequest.newBuilder()
+                    .setLog(request.getTopic().getName())
+                    .setBatch(request.getBatch());
+            if (request.hasIdempotencyKey()) {
+                append.setIdempotencyKey(request.getIdempotencyKey());
+            }
+            if (request.hasKeyCondition()) {
+                append.setKeyCondition(request.getKeyCondition());
+            }
+            CallContext call = CallContexts.current();
+            service.catalog().admit(call);
+            TopicRouter.Route route =
+                    service.router().route(call, name(request.getTopic()), AppendMessages.batch(append.build()));
+            var response = RouteRecordsResponse.newBuilder()
+                    .setPartitions(route.series().count())
+                    .addAllRoutes(route.partitions());
+            route.copies()
+                    .forEach(copy ->
+                            response.addCopiesBuilder().setRecord(copy.record()).setPartition(copy.partition()));
+            return response.build();
+        });
+    }
+
+    private static TopicName name(TopicReference topic) {
+        return new TopicName(topic.getName(), topic.getPartitionsFirst(), topic.getFirstLogId());
+    }
+
+    private static TopicTotals totals(TopicSummary topic) {
+        return TopicTotals.newBuilder()
+                .setName(topic.name())
+                .setFirstLogId(topic.firstLogId())
+                .setPartitions(topic.partitions())
+                .setRecordCount(topic.records())
+                .setSealed(topic.sealed())
+                .setCreatedMs(topic.createdMs())
+                .setLastAppendMs(topic.lastAppendMs())
+                .build();
+    }
+}

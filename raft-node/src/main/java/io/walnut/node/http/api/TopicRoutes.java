@@ -1,0 +1,181 @@
+package io.walnut.node.http.api;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.walnut.node.http.api.Route.Call;
+import io.walnut.node.lag.LagMonitor;
+import io.walnut.node.lag.LagReading;
+import io.walnut.node.lag.LagReport;
+import io.walnut.node.service.Consistency;
+import io.walnut.node.service.GroupOperations;
+import io.walnut.node.service.LogOffset;
+import io.walnut.node.service.LogOperations;
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.OffsetSpec;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.TopicDescription;
+import io.walnut.node.service.TopicName;
+import io.walnut.node.service.TopicPosition;
+import io.walnut.node.service.TopicScan;
+import io.walnut.node.web.LogFields;
+import io.walnut.node.web.RequestText;
+import io.walnut.wal.logs.command.LogSeries;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** The routes that show a topic as one thing. Like {@link LogRoutes}, they need no leader, and also take the name of a single log. */
+record TopicRoutes(NodeService service) {
+    private static final int DEFAULT_LIMIT = 100;
+    private static final int MOST_RECORDS = 500;
+
+    Stream<Route> all() {
+        return Stream.of(
+                new Route("topics", Rule.SOME_LOG, List.of("contains", "after", "limit"), this::list),
+                new Route("topic", Rule.DESCRIBE_LOG, List.of("log"), this::describe),
+                new Route("groups", Rule.SOME_LOG, List.of("contains", "limit"), this::groups),
+                new Route(
+                        "search",
+                        Rule.READ_LOG,
+                        List.of("log", "key", "text", "time_ms", "last", "position", "limit"),
+                        this::search));
+    }
+
+    private void list(Call call, ObjectNode answer) throws ApiException, ServiceException {
+        Query query = call.query();
+        int limit = (int) query.number("limit", 1, LogOperations.MAX_LISTED, DEFAULT_LIMIT);
+        var page = service.topics()
+                .list(call.context(), "", query.text("contains"), query.text("after"), limit, Consistency.LOCAL);
+        ArrayNode topics = answer.putArray("topics");
+        page.topics().forEach(topic -> LogFields.put(topics.addObject(), topic));
+        page.nextAfter().ifPresent(after -> answer.put("next_after", after));
+        markIfStale(answer);
+    }
+
+    private void describe(Call call, ObjectNode answer) throws ApiException {
+        String name = call.query().log();
+        TopicDescription topic;
+        try {
+            topic = service.topics().describe(call.context(), TopicName.of(name), Consistency.LOCAL);
+        } catch (ServiceException e) {
+            throw LogRoutes.lookupFailure(service.reads(), name, e);
+        }
+        ArrayNode logs = LogFields.put(answer, topic)
+                .put("readable", call.context().may(ServiceOperation.READ, name))
+                .putArray("logs");
+        topic.logs()
+                .forEach(log -> logs.addObject()
+                        .put("name", log.name())
+                        .put("record_count", service.logs().recordCount(log)));
+        markIfStale(answer);
+    }
+
+    /** Folds the latest measurement of lag by group and topic. The worst cursor comes first in it, and so does its group. */
+    private void groups(Call call, ObjectNode answer) throws ApiException, ServiceException {
+        long limit = call.query().number("limit", 1, LagMonitor.MIN_REPORTED, DEFAULT_LIMIT);
+        String wanted = call.query().text("contains").toLowerCase(Locale.ROOT);
+        ArrayNode rows = answer.putArray("groups");
+        markIfStale(answer);
+        LagReport report = service.lag().report(call.context()).orElse(null);
+        if (report == null) {
+            return;
+        }
+        record Key(String group, String topic) {}
+        Map<Key, List<LagReading>> folded = new LinkedHashMap<>();
+        for (LagReading reading : report.worst()) {
+            Key key = new Key(reading.cursor(), service.catalog().names().topicOrLog(reading.log()));
+            boolean matches = Stream.of(key.group, key.topic)
+                    .anyMatch(name -> name.toLowerCase(Locale.ROOT).contains(wanted));
+            if (matches
+                    && service.catalog()
+                            .find(reading.log())
+                            .filter(GroupOperations::isRoster)
+                            .isEmpty()) {
+                folded.computeIfAbsent(key, _ -> new ArrayList<>()).add(reading);
+            }
+        }
+        List<Key> shown = folded.keySet().stream().limit(limit).toList();
+        Map<String, Boolean> active = service.groups()
+                .activity(call.context(), shown.stream().map(Key::group).collect(Collectors.toSet()));
+        answer.put("measured_ms", report.measuredMs()).put("complete", report.complete() && folded.size() <= limit);
+        for (Key key : shown) {
+            List<LagReading> readings = folded.getOrDefault(key, List.of());
+            rows.addObject()
+                    .put("name", key.group)
+                    .put("topic", key.topic)
+                    .put("logs", readings.size())
+                    .put("active", active.get(key.group))
+                    .put("lag", readings.stream().mapToLong(LagReading::records).sum())
+                    .put(
+                            "lag_ms",
+                            readings.stream().mapToLong(LagReading::lagMs).max().orElse(0))
+                    .put(
+                            "stalled_ms",
+                            readings.stream()
+                                    .mapToLong(LagReading::stalledMs)
+                                    .max()
+                                    .orElse(0));
+        }
+    }
+
+    private void search(Call call, ObjectNode answer) throws ApiException, ServiceException {
+        Query query = call.query();
+        String name = query.log();
+        OffsetSpec start = start(query);
+        RecordList records =
+                new RecordList(answer.putArray("records"), (int) query.number("limit", 1, MOST_RECORDS, DEFAULT_LIMIT));
+        LogSeries series;
+        try {
+            series =
+                    service.topics().find(call.context(), ServiceOperation.READ, TopicName.of(name), Consistency.LOCAL);
+        } catch (ServiceException e) {
+            throw LogRoutes.lookupFailure(service.reads(), name, e);
+        }
+        List<LogOffset> from;
+        try {
+            from =
+                    service
+                            .topics()
+                            .offsets(call.context(), ServiceOperation.READ, series, start, Consistency.LOCAL)
+                            .stream()
+                            .map(each -> new LogOffset(
+                                    each.log(),
+                                    Math.max(each.offset(), each.log().startOffset())))
+                            .toList();
+        } catch (ServiceException e) {
+            throw e.code() == ServiceException.Code.LOG_NOT_FOUND
+                    ? new ApiException(ApiException.Code.NOT_FOUND, String.valueOf(e.getMessage()))
+                    : ApiException.of(e);
+        }
+        try (TopicScan scan = service.reads().scan(call.context(), series, from, null, Consistency.LOCAL)) {
+            new RecordSearch(scan, query.text("key"), query.text("text"), records).run(answer);
+        }
+        markIfStale(answer);
+    }
+
+    private static OffsetSpec start(Query query) throws ApiException {
+        if (Stream.of("time_ms", "last", "position")
+                        .filter(query.values()::containsKey)
+                        .count()
+                > 1) {
+            throw ApiException.invalid("the parameters time_ms, last and position exclude each other; give only one");
+        }
+        if (query.values().containsKey("position")) {
+            return new OffsetSpec.Resume(TopicPosition.parse(query.text("position"))
+                    .orElseThrow(() -> ApiException.invalid("position is " + RequestText.quoted(query.text("position"))
+                            + "; expected that of an earlier response")));
+        }
+        return query.values().containsKey("time_ms")
+                ? new OffsetSpec.Time(query.number("time_ms", 0, Long.MAX_VALUE, 0))
+                : new OffsetSpec.Last(query.number("last", 0, Long.MAX_VALUE, Long.MAX_VALUE));
+    }
+
+    private void markIfStale(ObjectNode answer) {
+        LogRoutes.markIfStale(service.reads(), answer);
+    }
+}

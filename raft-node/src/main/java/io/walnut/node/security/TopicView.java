@@ -1,0 +1,24 @@
+package io.walnut.node.security;
+
+import java.util.Optional;
+
+/** Tells which logs are the partitions of a topic, so that a permission can name either. Thread-safe; no method blocks. */
+public interface TopicView {
+    TopicView NONE = new TopicView() {
+        @Override
+        public Optional<String> governingTopic(String log) {
+            return Optional.empty();
+        }
+
+        @Override
+        public int partitions(String name) {
+            return 0;
+        }
+    };
+
+    /** Returns the topic of which a log is a partition, or would become one together with no other existing log. */
+    Optional<String> governingTopic(String log);
+
+    /** Returns the number of partitions of a topic; 0 if the name is unknown, or is that of a log. */
+    int partitions(String name);
+}

@@ -1,0 +1,42 @@
+package io.walnut.node.service;
+
+import java.util.List;
+
+/**
+ * Consumers that share their positions: workers, the members of a Kafka group, or programs that move a cursor themselves.
+ *
+ * @param name the name of its cursors. That of a Kafka group begins with {@link #KAFKA_PREFIX}
+ * @param positions in the logs that the caller may see, by topic and partition
+ */
+public record ConsumerGroup(String name, Kind kind, List<Member> members, List<Position> positions) {
+    public static final String KAFKA_PREFIX = "kafka/";
+
+    /** How the consumers keep their positions. */
+    public enum Kind {
+        CURSOR,
+        WORKER,
+        KAFKA
+    }
+
+    /**
+     * A consumer.
+     *
+     * @param alive false for a worker whose lease has expired. Kafka's coordinator removes such a member instead
+     * @param client what a Kafka client has said about itself, or empty
+     */
+    public record Member(String id, boolean alive, String client) {}
+
+    /**
+     * The next record of the group in one log.
+     *
+     * @param topic the topic of the log, or else the name of the log
+     * @param lagMs the age of the oldest unread record
+     * @param member the id of the member that has the log, or empty
+     */
+    public record Position(
+            String log, String topic, long offset, long endOffset, long lag, long lagMs, String member) {}
+
+    public long aliveMembers() {
+        return members.stream().filter(Member::alive).count();
+    }
+}

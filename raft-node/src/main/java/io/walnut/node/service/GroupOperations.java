@@ -1,0 +1,363 @@
+package io.walnut.node.service;
+
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.text.Printable;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.machine.Backlogs;
+import io.walnut.wal.logs.state.CursorState;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lists, describes, moves and deletes consumer groups of all kinds. Unless it is Kafka's, a group is the cursors of one name in all logs.
+ * Finding them takes time linear in the number of logs with cursors or settings. Thread-safe.
+ */
+public final class GroupOperations {
+    public static final int MAX_LISTED = 200;
+
+    /** Each worker of a group leases a cursor of its own in the empty log with this prefix and the group's name. */
+    private static final String ROSTER_PREFIX = "workers/";
+
+    private static final Comparator<LogInfo> BY_PARTITION = Comparator.comparing((LogInfo log) ->
+                    TopicNames.partitionNumber(log.name()) < 0 ? log.name() : TopicNames.parent(log.name()))
+            .thenComparingLong(log -> TopicNames.partitionNumber(log.name()));
+
+    private final LogReplica replica;
+    private final LogLeader leader;
+    private final LogLookup lookup;
+    private final LogCatalog catalog;
+    private final TopicOperations topics;
+    private final CursorOperations cursors;
+    private volatile @Nullable KafkaGroups kafka;
+
+    /** A part of a listing. {@code nextAfter} is the value of {@code after} for the next page, or empty. */
+    public record Listed(List<ConsumerGroup> groups, String nextAfter) {}
+
+    /** A move in one log. {@code from} is empty if the group had no position there. */
+    public record Move(String log, OptionalLong from, long to, long lag) {}
+
+    GroupOperations(
+            LogReplica replica,
+            LogLeader leader,
+            LogLookup lookup,
+            LogCatalog catalog,
+            TopicOperations topics,
+            CursorOperations cursors) {
+        this.replica = replica;
+        this.leader = leader;
+        this.lookup = lookup;
+        this.catalog = catalog;
+        this.topics = topics;
+        this.cursors = cursors;
+    }
+
+    public void include(KafkaGroups groups) {
+        kafka = groups;
+    }
+
+    /** Lists the groups whose names come after {@code after}, sorted by name. */
+    public Listed list(CallContext call, String after) throws ServiceException {
+        admit(call);
+        NavigableSet<String> names = new TreeSet<>();
+        Consumer<String> add = name -> {
+            if (name.compareTo(after) > 0 && names.add(name) && names.size() > MAX_LISTED + 1) {
+                names.pollLast();
+            }
+        };
+        forEachCursor(
+                call,
+                (log, cursor, _) -> add.accept(isRoster(log) ? log.name().substring(ROSTER_PREFIX.length()) : cursor));
+        KafkaGroups coordinator = kafka;
+        if (coordinator != null) {
+            coordinator.list(call).keySet().forEach(group -> add.accept(ConsumerGroup.KAFKA_PREFIX + group));
+        }
+        boolean more = names.size() > MAX_LISTED;
+        if (more) {
+            names.pollLast();
+        }
+        return new Listed(find(call, names), more ? names.last() : "");
+    }
+
+    public ConsumerGroup describe(CallContext call, String name) throws ServiceException {
+        admit(call);
+        return require(call, name);
+    }
+
+    private void admit(CallContext call) throws ServiceException {
+        call.authorize(ServiceOperation.LIST, "");
+        catalog.admit(call);
+        leader.requireLeader();
+        catalog.barrier(call);
+    }
+
+    private ConsumerGroup require(CallContext call, String name) throws ServiceException {
+        return find(call, Set.of(name)).stream()
+                .findFirst()
+                .orElseThrow(() -> ServiceException.of(
+                        Code.LOG_NOT_FOUND,
+                        "there is no group '" + Printable.of(name) + "'; 'walnut group ls' lists the groups"));
+    }
+
+    private List<ConsumerGroup> find(CallContext call, Set<String> names) throws ServiceException {
+        Map<String, Map<LogInfo, CursorState>> byName = new HashMap<>();
+        forEachCursor(call, (log, cursor, state) -> {
+            if (names.contains(cursor) && !isRoster(log)) {
+                byName.computeIfAbsent(cursor, _ -> new TreeMap<>(BY_PARTITION)).put(log, state);
+            }
+        });
+        List<ConsumerGroup> groups = new ArrayList<>();
+        KafkaGroups coordinator = kafka;
+        for (String name : names) {
+            Optional<KafkaGroups.State> state = coordinator != null && name.startsWith(ConsumerGroup.KAFKA_PREFIX)
+                    ? coordinator.describe(call, kafkaName(name))
+                    : Optional.empty();
+            ConsumerGroup group = state.map(found -> fromKafka(name, found))
+                    .orElseGet(() -> fromCursors(call, name, byName.getOrDefault(name, Map.of())));
+            if (state.isPresent()
+                    || !group.positions().isEmpty()
+                    || !group.members().isEmpty()) {
+                groups.add(group);
+            }
+        }
+        return groups;
+    }
+
+    private interface CursorVisitor {
+        void visit(LogInfo log, String cursor, CursorState state);
+    }
+
+    /** Leaves out the copies of Kafka's offsets if the coordinator has the originals. */
+    private void forEachCursor(CallContext call, CursorVisitor visitor) {
+        Backlogs backlogs = replica.backlogs();
+        backlogs.logsWithCursors()
+                .forEach(logId -> backlogs.log(logId)
+                        .filter(log -> call.may(ServiceOperation.DESCRIBE, log.name()))
+                        .ifPresent(log -> backlogs.cursors(logId).forEach((cursor, state) -> {
+                            if (kafka == null || !cursor.startsWith(ConsumerGroup.KAFKA_PREFIX)) {
+                                visitor.visit(log, cursor, state);
+                            }
+                        })));
+    }
+
+    /** Returns whether the cursors of a log stand for workers, and not for consumers of its records. */
+    public static boolean isRoster(LogInfo log) {
+        return log.name().startsWith(ROSTER_PREFIX) && log.endOffset() == 0;
+    }
+
+    private Optional<LogInfo> roster(CallContext call, String group) {
+        return replica.find(ROSTER_PREFIX + group)
+                .filter(log -> isRoster(log) && call.may(ServiceOperation.DESCRIBE, log.name()));
+    }
+
+    private ConsumerGroup fromCursors(CallContext call, String name, Map<LogInfo, CursorState> states) {
+        long nowMs = replica.environment().millis();
+        Optional<LogInfo> roster = roster(call, name);
+        Map<String, Boolean> alive = new TreeMap<>();
+        roster.ifPresent(log ->
+                replica.cursors(log.name()).forEach((worker, state) -> alive.put(worker, state.isLeased(nowMs))));
+        List<ConsumerGroup.Position> positions = new ArrayList<>();
+        states.forEach((log, state) -> {
+            if (!state.owner().isEmpty()) {
+                alive.merge(state.owner(), state.isLeased(nowMs), Boolean::logicalOr);
+            }
+            positions.add(position(log, state.offset(), state.isLeased(nowMs) ? state.owner() : ""));
+        });
+        ConsumerGroup.Kind kind = name.startsWith(ConsumerGroup.KAFKA_PREFIX)
+                ? ConsumerGroup.Kind.KAFKA
+                : roster.isPresent() ? ConsumerGroup.Kind.WORKER : ConsumerGroup.Kind.CURSOR;
+        return new ConsumerGroup(
+                name,
+                kind,
+                alive.entrySet().stream()
+                        .map(member -> new ConsumerGroup.Member(member.getKey(), member.getValue(), ""))
+                        .toList(),
+                positions);
+    }
+
+    private ConsumerGroup fromKafka(String name, KafkaGroups.State state) {
+        return new ConsumerGroup(
+                name,
+                ConsumerGroup.Kind.KAFKA,
+                state.members(),
+                state.offsets().keySet().stream()
+                        .flatMap(log -> replica.find(log).stream())
+                        .sorted(BY_PARTITION)
+                        .map(log -> position(
+                                log,
+                                state.offsets().getOrDefault(log.name(), 0L),
+                                state.owners().getOrDefault(log.name(), "")))
+                        .toList());
+    }
+
+    private ConsumerGroup.Position position(LogInfo log, long offset, String member) {
+        Backlogs.Unread unread = replica.backlogs().from(log, offset);
+        return new ConsumerGroup.Position(
+                log.name(),
+                catalog.names().topicOrLog(log.name()),
+                offset,
+                log.endOffset(),
+                unread.records(),
+                unread.ageMs(replica.environment().millis()),
+                member);
+    }
+
+    /**
+     * Moves a group that has no live members.
+     *
+     * @param only a log or topic, which the group need not have read before; empty for all of the group's logs
+     * @param dryRun only returns the moves, even if the group has live members
+     */
+    public List<Move> seek(CallContext call, String name, String only, OffsetSpec target, boolean dryRun)
+            throws ServiceException {
+        admit(call);
+        ConsumerGroup group = require(call, name);
+
+        // The offset of a time tells as much as a read.
+        ServiceOperation needed = dryRun ? ServiceOperation.READ : ServiceOperation.SEEK_GROUP;
+        List<LogOffset> targets = new ArrayList<>();
+        if (only.isEmpty()) {
+            if (target instanceof OffsetSpec.Exact && group.positions().size() > 1) {
+                throw ServiceException.invalid("an offset belongs to one log, but group '" + Printable.of(name)
+                        + "' reads " + group.positions().size() + "; name one of them");
+            }
+            for (ConsumerGroup.Position position : group.positions()) {
+                LogSeries log = lookup.resolve(call, TopicName.of(position.log()), Consistency.LOCAL);
+                targets.addAll(topics.offsets(call, needed, log, target, Consistency.LOCAL));
+            }
+        } else {
+            call.authorize(needed, only);
+            var scope = new TopicName(only, group.kind() == ConsumerGroup.Kind.KAFKA, Command.ANY_LOG);
+            targets.addAll(topics.offsets(
+                    call, needed, lookup.resolve(call, scope, Consistency.LOCAL), target, Consistency.LOCAL));
+        }
+        Map<String, Long> before = new HashMap<>();
+        group.positions().forEach(position -> before.put(position.log(), position.offset()));
+        List<Move> moves = new ArrayList<>();
+        for (LogOffset each : targets) {
+            LogLookup.checkWithin(each.log(), each.offset());
+            lookup.requireReadable(call, each.log(), each.offset());
+            Long from = before.get(each.log().name());
+            moves.add(new Move(
+                    each.log().name(),
+                    from == null ? OptionalLong.empty() : OptionalLong.of(from),
+                    each.offset(),
+                    replica.recordsFrom(each.log(), each.offset())));
+        }
+        if (!dryRun) {
+            change(call, ServiceOperation.SEEK_GROUP, group, () -> {
+                if (group.kind() == ConsumerGroup.Kind.KAFKA) {
+                    coordinator()
+                            .commit(
+                                    call,
+                                    kafkaName(group.name()),
+                                    moves.stream().collect(Collectors.toMap(Move::log, Move::to)));
+                } else {
+                    cursors.moveAll(call, group.name(), targets);
+                }
+            });
+        }
+        return moves;
+    }
+
+    /** Deletes the positions of a group that has no live members. */
+    public void delete(CallContext call, String name) throws ServiceException {
+        admit(call);
+        ConsumerGroup group = require(call, name);
+
+        change(call, ServiceOperation.REMOVE_CURSOR, group, () -> {
+            if (group.kind() == ConsumerGroup.Kind.KAFKA) {
+                coordinator().delete(call, kafkaName(group.name()));
+                return;
+            }
+            List<LogInfo> logs = group.positions().stream()
+                    .flatMap(position -> replica.find(position.log()).stream())
+                    .toList();
+            List<LogInfo> roster = roster(call, group.name()).stream().toList();
+            for (LogInfo log : Stream.concat(logs.stream(), roster.stream()).toList()) {
+                call.authorize(ServiceOperation.REMOVE_CURSOR, log.name());
+            }
+            cursors.removeAll(call, group.name(), logs);
+            for (LogInfo log : roster) {
+                for (String worker : replica.cursors(log.name()).keySet()) {
+                    cursors.removeAll(call, worker, roster);
+                }
+            }
+        });
+    }
+
+    private interface Change {
+        void run() throws ServiceException;
+    }
+
+    private static void change(CallContext call, ServiceOperation operation, ConsumerGroup group, Change change)
+            throws ServiceException {
+        if (group.aliveMembers() > 0) {
+            throw ServiceException.refused(
+                    "group '" + Printable.of(group.name()) + "' has " + group.aliveMembers()
+                            + " live members, which would keep their positions; stop them first. A member that was killed counts until its lease or session ends");
+        }
+        try {
+            change.run();
+        } catch (ServiceException e) {
+            call.audit(operation, group.name(), e.code());
+            throw e;
+        }
+        call.audit(operation, group.name(), null);
+    }
+
+    private KafkaGroups coordinator() throws ServiceException {
+        KafkaGroups coordinator = kafka;
+        if (coordinator == null) {
+            throw ServiceException.refused(
+                    "the leader has no Kafka port, so it cannot change a Kafka group; set kafka.port on every member");
+        }
+        return coordinator;
+    }
+
+    private static String kafkaName(String group) {
+        return group.substring(ConsumerGroup.KAFKA_PREFIX.length());
+    }
+
+    /**
+     * Returns whether the groups of these cursors have a live member, as far as this node knows without waiting long. The result lacks
+     * cursors that programs move themselves, and at a follower also Kafka's groups.
+     */
+    public Map<String, Boolean> activity(CallContext call, Set<String> names) {
+        Map<String, Boolean> active = new HashMap<>();
+        long nowMs = replica.environment().millis();
+        for (String name : names) {
+            roster(call, name)
+                    .ifPresent(log -> active.put(
+                            name,
+                            replica.cursors(log.name()).values().stream().anyMatch(state -> state.isLeased(nowMs))));
+        }
+        KafkaGroups coordinator = kafka;
+        if (coordinator != null && names.stream().anyMatch(name -> name.startsWith(ConsumerGroup.KAFKA_PREFIX))) {
+            try {
+                leader.requireLeader();
+                coordinator
+                        .list(call.withTimeout(Duration.ofSeconds(1)))
+                        .forEach((group, hasMembers) -> active.put(ConsumerGroup.KAFKA_PREFIX + group, hasMembers));
+            } catch (ServiceException e) {
+                return active;
+            }
+        }
+        return active;
+    }
+}

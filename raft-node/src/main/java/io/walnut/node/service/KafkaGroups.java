@@ -1,0 +1,27 @@
+package io.walnut.node.service;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** The consumer groups of the Kafka port, by Kafka's own names. The methods work only at the leader, check permissions, and block. */
+public interface KafkaGroups {
+    /**
+     * A group.
+     *
+     * @param offsets by log
+     * @param owners the id of the member that has each log
+     */
+    record State(List<ConsumerGroup.Member> members, Map<String, Long> offsets, Map<String, String> owners) {}
+
+    /** Returns the groups that the caller may see, and for each whether it has members. */
+    Map<String, Boolean> list(CallContext call) throws ServiceException;
+
+    Optional<State> describe(CallContext call, String group) throws ServiceException;
+
+    /** Sets offsets by log. Fails if the group has members. */
+    void commit(CallContext call, String group, Map<String, Long> offsets) throws ServiceException;
+
+    /** Fails if the group has members. */
+    void delete(CallContext call, String group) throws ServiceException;
+}

@@ -1,0 +1,6 @@
+package io.walnut.node.service;
+
+import io.walnut.wal.logs.LogInfo;
+
+/** An offset in a log. */
+public record LogOffset(LogInfo log, long offset) {}

@@ -1,0 +1,21 @@
+package io.walnut.node.service;
+
+import io.walnut.wal.logs.LogInfo;
+import java.util.List;
+import java.util.SortedMap;
+
+/**
+ * A topic, or a single log, with its settings and consumers.
+ *
+ * @param logs the first {@link #MAX_LOGS} partitions
+ * @param lagByGroup the number of records that each cursor has not passed, in all partitions that have it
+ */
+public record TopicDescription(
+        TopicSummary summary,
+        List<LogInfo> logs,
+        long bytes,
+        SettingValues.OfTopic settings,
+        WebHook webHook,
+        SortedMap<String, Long> lagByGroup) {
+    public static final int MAX_LOGS = 1_000;
+}
