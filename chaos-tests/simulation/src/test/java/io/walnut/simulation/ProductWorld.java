@@ -19,6 +19,7 @@ import io.walnut.simulation.workload.Mishaps;
 import io.walnut.simulation.workload.Reading;
 import io.walnut.simulation.workload.Recipes;
 import io.walnut.simulation.workload.Scene;
+import io.walnut.simulation.workload.TopicUse;
 import io.walnut.simulation.workload.Writing;
 import io.walnut.units.TimeSpan;
 import io.walnut.wal.logs.StateVersion;
@@ -116,7 +117,8 @@ public final class ProductWorld implements World {
                 new Writing(scene, "Writer 1"),
                 new Writing(scene, "Writer 2"),
                 new KafkaClients(scene),
-                new Recipes(scene));
+                new Recipes(scene),
+                new TopicUse(scene));
         var weights = new SplittableRandom(weightSeed);
         actions.clear();
         for (Activity activity : activities) {
