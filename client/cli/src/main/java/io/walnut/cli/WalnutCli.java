@@ -12,6 +12,7 @@ import io.walnut.cli.cursor.CursorCommand;
 import io.walnut.cli.explain.ExplainCommand;
 import io.walnut.cli.find.FindCommand;
 import io.walnut.cli.get.GetCommand;
+import io.walnut.cli.group.GroupCommand;
 import io.walnut.cli.keyfile.KeyFileCommand;
 import io.walnut.cli.local.AotCacheCommand;
 import io.walnut.cli.local.DemoCommand;
@@ -141,6 +142,7 @@ public final class WalnutCli {
         commands.put("find", () -> new FindCommand(terminal));
         commands.put("trim", () -> new TrimCommand(terminal));
         commands.put("cursor", () -> CursorCommand.withSubcommands(terminal));
+        commands.put("group", () -> GroupCommand.withSubcommands(terminal));
         commands.put("cluster", () -> ClusterCommand.withSubcommands(terminal));
         commands.put("explain", () -> ExplainCommand.withSubcommands(terminal));
         commands.put("context", () -> ContextCommand.withSubcommands(terminal));

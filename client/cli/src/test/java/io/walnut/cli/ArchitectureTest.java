@@ -34,6 +34,7 @@ class ArchitectureTest {
                     "io.walnut.cli.trim",
                     "io.walnut.cli.log",
                     "io.walnut.cli.cursor",
+                    "io.walnut.cli.group",
                     "io.walnut.cli.context",
                     "io.walnut.cli.credentials",
                     "io.walnut.cli.output",

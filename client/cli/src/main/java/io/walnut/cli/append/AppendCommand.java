@@ -1,5 +1,6 @@
 package io.walnut.cli.append;
 
+import io.walnut.cli.log.LogCommand;
 import io.walnut.cli.log.Partitions;
 import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.options.RootCommand;
@@ -11,6 +12,8 @@ import io.walnut.cli.output.Terminal;
 import io.walnut.client.Appended;
 import io.walnut.client.Appender;
 import io.walnut.client.AppenderOptions;
+import io.walnut.client.LogAppend;
+import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
@@ -53,7 +56,7 @@ public final class AppendCommand implements Callable<Integer> {
     @Parameters(
             index = "0",
             paramLabel = "LOG",
-            description = "Name of the log, or of partitions, over which the records are spread by key.")
+            description = "Name of the log, or of a topic, over whose partitions the records are spread by key.")
     String log;
 
     @Parameters(
@@ -180,7 +183,7 @@ public final class AppendCommand implements Callable<Integer> {
             long from = System.nanoTime();
             if (records.isConditional()) {
                 long size = appendAtOnce(walnut, partitions, in);
-                print(size, System.nanoTime() - from, true);
+                print(size, System.nanoTime() - from, !partitions.contains(log + "/0"));
                 return ExitCode.OK;
             }
             long bytes = partitions.isEmpty()
@@ -203,10 +206,16 @@ public final class AppendCommand implements Callable<Integer> {
     private long appendAtOnce(Walnut walnut, List<String> partitions, InputStream in) throws IOException {
         List<Record> batch = new ArrayList<>();
         long bytes = records.readBatch(in, batch);
-        if (!batch.isEmpty()) {
-            log = partitions.isEmpty() ? log : records.partitionOf(batch, partitions);
-            progress.acknowledged(walnut.append(log, records.condition(batch), batch.toArray(Record[]::new)));
+        if (batch.isEmpty()) {
+            return bytes;
         }
+        if (partitions.isEmpty()) {
+            progress.acknowledged(walnut.append(log, records.condition(batch), batch.toArray(Record[]::new)));
+            return bytes;
+        }
+        List<LogAppend> parts = walnut.partitioned(log).split(records.condition(batch), batch);
+        walnut.appendAll(parts).forEach(progress::acknowledged);
+        log = parts.size() == 1 ? parts.getFirst().log() : log;
         return bytes;
     }
 
@@ -242,11 +251,12 @@ public final class AppendCommand implements Callable<Integer> {
     /** Returns the partitions of the name, or none if it is that of a log. */
     private List<String> requireLog(Walnut walnut) throws IOException {
         if (create) {
-            walnut.createLogIfAbsent(log);
-            return List.of();
+            return LogCommand.createIfAbsent(walnut, log, LogSettings.KEEP_ALL).isPresent()
+                    ? List.of()
+                    : Partitions.of(walnut, log);
         }
         try {
-            return Partitions.of(walnut, log, () -> walnut.describe(log));
+            return Partitions.of(walnut, log);
         } catch (WalnutException.LogNotFound e) {
             terminal.err()
                     .println("walnut: " + e.getMessage() + "; create it with 'walnut log create " + log

@@ -8,7 +8,6 @@ import io.walnut.cli.output.BadInputException;
 import io.walnut.client.AppendCondition;
 import io.walnut.client.Appender;
 import io.walnut.client.Header;
-import io.walnut.client.PartitionedLog;
 import io.walnut.client.Record;
 import java.io.IOException;
 import java.io.InputStream;
@@ -102,9 +101,26 @@ final class RecordOptions {
     @Nullable
     String idempotencyKey;
 
+    @Option(
+            names = "--format",
+            paramLabel = "FORMAT",
+            description =
+                    "What a line is: raw for the value of a record (default), or records for a line of 'walnut read --output jsonl'.")
+    Format format = Format.RAW;
+
+    enum Format {
+        RAW,
+        RECORDS
+    }
+
     private long lines;
 
     void check(boolean resumes) {
+        if (format == Format.RECORDS && changesLines()) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    "with --format records, each line has its own key, headers and times; leave out the options for those");
+        }
         if ((key.isPresent() ? 1 : 0) + (separator != null ? 1 : 0) + (delete ? 1 : 0) > 1) {
             throw new ParameterException(
                     spec.commandLine(),
@@ -145,14 +161,26 @@ final class RecordOptions {
 
     /** Adds a line to an appender. */
     void add(Appender appender, byte[] source, int start, int length) throws IOException {
-        if (key.isEmpty() && headers.isEmpty() && separator == null && !delete && time == null && timeToLive == null) {
+        if (format == Format.RAW && !changesLines()) {
             appender.add(source, start, length);
         } else {
             appender.add(record(source, start, length));
         }
     }
 
+    private boolean changesLines() {
+        return key.isPresent()
+                || !headers.isEmpty()
+                || separator != null
+                || delete
+                || time != null
+                || timeToLive != null;
+    }
+
     Record record(byte[] source, int start, int length) throws IOException {
+        if (format == Format.RECORDS) {
+            return JsonRecords.parse(lines, source, start, length);
+        }
         Record record =
                 keyed(Arrays.copyOfRange(source, start, start + length)).withHeaders(headers.toArray(Header[]::new));
         record = time == null ? record : record.withTime(time);
@@ -190,7 +218,8 @@ final class RecordOptions {
     /** Counts a line, and returns whether it is left out: a blank one, where lines have keys. */
     boolean skips(byte[] source, int start, int length) {
         lines++;
-        return (delete || separator != null) && (length == 0 || (length == 1 && source[start] == '\r'));
+        return (delete || separator != null || format == Format.RECORDS)
+                && (length == 0 || (length == 1 && source[start] == '\r'));
     }
 
     /** Returns the condition for a batch that is not empty. */
@@ -203,22 +232,6 @@ final class RecordOptions {
                         ? null
                         : ByteBuffer.wrap(batch.getFirst().key().orElseThrow()),
                 expectKey == null || expectKey.equals("absent") ? -1 : Long.parseLong(expectKey));
-    }
-
-    /** Returns the one partition of a conditional batch. Records without a key follow the idempotency key, so that a repeat finds it. */
-    String partitionOf(List<Record> batch, List<String> partitions) throws IOException {
-        Optional<byte[]> fallback = Optional.ofNullable(idempotencyKey).map(id -> id.getBytes(StandardCharsets.UTF_8));
-        List<Integer> numbers = batch.stream()
-                .flatMap(record -> record.key().or(() -> fallback).stream())
-                .map(bytes -> PartitionedLog.partitionOf(bytes, partitions.size()))
-                .distinct()
-                .toList();
-        if (numbers.size() != 1) {
-            throw new BadInputException(conditions() + " apply to one log, but the keys of the input select "
-                    + numbers.size() + " partitions; append one key at a time, or name a partition such as "
-                    + partitions.getFirst());
-        }
-        return partitions.get(numbers.getFirst());
     }
 
     /** Adds all lines to one batch, and returns the size of the input. */

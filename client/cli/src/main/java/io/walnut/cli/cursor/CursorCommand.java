@@ -1,5 +1,6 @@
 package io.walnut.cli.cursor;
 
+import io.walnut.cli.log.Partitions;
 import io.walnut.cli.options.ClientCommand;
 import io.walnut.cli.options.UsageErrors;
 import io.walnut.cli.output.ExitCode;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -67,7 +69,7 @@ public final class CursorCommand implements Runnable {
             mixinStandardHelpOptions = true,
             description = "List the cursors of a log, each with its lag, last move and lease.")
     static final class Ls extends ClientCommand implements PrintingCommand {
-        @Parameters(paramLabel = "LOG", description = "Name of the log.")
+        @Parameters(paramLabel = "LOG", description = "Name of the log or topic.")
         String log;
 
         Ls(Terminal terminal) {
@@ -78,7 +80,22 @@ public final class CursorCommand implements Runnable {
         protected void run(Walnut walnut) throws IOException {
 
             List<Map<String, @Nullable Object>> rows = new ArrayList<>();
-            for (ConsumerLag lag : walnut.lag(log)) {
+            List<String> partitions = Partitions.of(walnut, log);
+            if (partitions.isEmpty()) {
+                addRows(walnut, log, rows);
+            } else {
+                partitions.forEach(partition -> addRows(walnut, partition, rows));
+            }
+            client.output.print(
+                    terminal,
+                    partitions.isEmpty()
+                            ? COLUMNS
+                            : Stream.concat(Stream.of("log"), COLUMNS.stream()).toList(),
+                    rows);
+        }
+
+        private void addRows(Walnut walnut, String name, List<Map<String, @Nullable Object>> rows) {
+            for (ConsumerLag lag : walnut.lag(name)) {
                 CursorInfo cursor = lag.cursor();
                 Duration time = lag.time();
                 Map<String, @Nullable Object> row = row(cursor.name(), cursor.offset(), cursor.lag());
@@ -86,16 +103,18 @@ public final class CursorCommand implements Runnable {
                 row.put("lease_owner", cursor.leaseOwner());
                 row.put("lease_expires", Objects.toString(cursor.leaseExpires(), null));
                 row.put("lag_seconds", time == null ? null : time.toSeconds());
+                if (!name.equals(log)) {
+                    row.put("log", name);
+                }
                 rows.add(row);
             }
-            client.output.print(terminal, COLUMNS, rows);
         }
     }
 
     /** Sets a cursor, which is created if there is none. */
     @Command(name = "set", mixinStandardHelpOptions = true, description = "Set a cursor of a log.")
     static final class Set extends ClientCommand {
-        @Parameters(index = "0", paramLabel = "LOG", description = "Name of the log.")
+        @Parameters(index = "0", paramLabel = "LOG", description = "Name of the log or topic.")
         String log;
 
         @Parameters(index = "1", paramLabel = "CURSOR", description = "Name of the cursor.")
@@ -121,12 +140,14 @@ public final class CursorCommand implements Runnable {
             if (expected != null) {
                 UsageErrors.require(client.spec, "--expect", expected, 0);
             }
-            walnut.commitCursor(CursorMove.of(log, cursor, expected == null ? -1 : expected, offset));
+            List<String> logs = Partitions.orLog(walnut, log);
+            Partitions.requireAtMostOne(logs, "OFFSET", "move an existing group with 'walnut group seek'");
+            walnut.commitCursor(CursorMove.of(logs.getFirst(), cursor, expected == null ? -1 : expected, offset));
             // Another client may have moved or removed the cursor since; the row shows an offset and the lag at that
             // offset.
             client.output.print(
                     terminal,
-                    walnut.cursors(log).stream()
+                    walnut.cursors(logs.getFirst()).stream()
                             .filter(now -> now.name().equals(cursor))
                             .findAny()
                             .map(now -> row(cursor, now.offset(), now.lag()))
@@ -141,7 +162,7 @@ public final class CursorCommand implements Runnable {
             mixinStandardHelpOptions = true,
             description = "Remove a cursor of a log.")
     static final class Rm extends ClientCommand {
-        @Parameters(index = "0", paramLabel = "LOG", description = "Name of the log.")
+        @Parameters(index = "0", paramLabel = "LOG", description = "Name of the log or topic.")
         String log;
 
         @Parameters(index = "1", paramLabel = "CURSOR", description = "Name of the cursor.")
@@ -153,13 +174,16 @@ public final class CursorCommand implements Runnable {
 
         @Override
         protected void run(Walnut walnut) throws IOException {
-            if (walnut.cursor(log, cursor).isEmpty()) {
+            List<String> logs = Partitions.orLog(walnut, log).stream()
+                    .filter(each -> walnut.cursor(each, cursor).isPresent())
+                    .toList();
+            if (logs.isEmpty()) {
                 terminal.err()
                         .println("walnut: log '" + log + "' has no cursor '" + Printable.of(cursor)
                                 + "'; 'walnut cursor ls " + log + "' lists its cursors");
                 throw new QuietExitException(ExitCode.CONFLICT, new NoSuchElementException(cursor));
             }
-            walnut.removeCursor(log, cursor);
+            logs.forEach(each -> walnut.removeCursor(each, cursor));
             Map<String, @Nullable Object> removed = new LinkedHashMap<>();
             removed.put("removed", cursor);
             client.output.print(terminal, removed);

@@ -7,9 +7,8 @@ import io.walnut.cli.output.ExitCode;
 import io.walnut.cli.output.PrintingCommand;
 import io.walnut.cli.output.RecordPrinter;
 import io.walnut.cli.output.Terminal;
-import io.walnut.client.PartitionedLog;
 import io.walnut.client.ReadOptions;
-import io.walnut.client.StoredRecord;
+import io.walnut.client.TopicRecord;
 import io.walnut.client.Walnut;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -25,13 +24,13 @@ import picocli.CommandLine.Parameters;
         name = "get",
         mixinStandardHelpOptions = true,
         description = {
-            "Print the newest record of a key in a log that is compacted by key.",
+            "Print the newest record of a key in a log or topic that is compacted by key.",
             "With --output json, also print its offset. Exit with 8 if the key is absent."
         })
 public final class GetCommand implements Callable<Integer>, PrintingCommand {
     private final Terminal terminal;
 
-    @Parameters(index = "0", paramLabel = "LOG", description = "Name of the log, or of its partitions.")
+    @Parameters(index = "0", paramLabel = "LOG", description = "Name of the log or topic.")
     String log;
 
     @Parameters(index = "1", paramLabel = "KEY", description = "Key of the record.")
@@ -52,15 +51,18 @@ public final class GetCommand implements Callable<Integer>, PrintingCommand {
         byte[] bytes = key.getBytes(StandardCharsets.UTF_8);
         try (Walnut walnut = node.connect(client, terminal)) {
             List<String> partitions = Partitions.of(walnut, log, () -> node.describe(walnut, log));
-            String name =
-                    partitions.isEmpty() ? log : partitions.get(PartitionedLog.partitionOf(bytes, partitions.size()));
-            Optional<StoredRecord> record = walnut.get(name, bytes, node.applyTo(ReadOptions.from(0)));
+            ReadOptions options = node.applyTo(ReadOptions.from(0));
+            Optional<TopicRecord> record = partitions.isEmpty()
+                    ? walnut.get(log, bytes, options).map(found -> new TopicRecord(log, found))
+                    : walnut.partitioned(log).get(bytes, options);
             if (record.isEmpty()) {
-                terminal.err().println("walnut: the key is absent from log '" + name + "'");
+                terminal.err().println("walnut: the key is absent from log '" + log + "'");
                 return ExitCode.NOT_OK;
             }
             RecordPrinter printer = new RecordPrinter(terminal, client.output, true);
-            printer.print(record.get(), partitions.isEmpty() ? null : name);
+            printer.print(
+                    record.get().record(),
+                    partitions.isEmpty() ? null : record.get().log());
             printer.end();
             return ExitCode.OK;
         }

@@ -15,7 +15,7 @@ public final class KafkaLogs {
             throw new ParameterException(
                     spec.commandLine(),
                     "'" + GROUPS + "' holds the committed offsets of all Kafka consumer groups, which would be lost;"
-                            + " delete single groups with kafka-consumer-groups.sh, or add --force");
+                            + " delete single groups with 'walnut group rm', or add --force");
         }
     }
 }

@@ -9,9 +9,12 @@ import io.walnut.client.LogSettings;
 import io.walnut.client.PartitionedLog;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.client.WebHookSettings;
 import java.io.IOException;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -27,7 +30,7 @@ import picocli.CommandLine.Spec;
         name = "log",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "Create, list, describe, change, compact, seal and delete logs.")
+        description = "Create, list, describe, change, compact, seal and delete logs and topics.")
 public final class LogCommand implements Runnable {
     @Spec
     CommandSpec spec;
@@ -38,6 +41,7 @@ public final class LogCommand implements Runnable {
                 .addSubcommand(new Ls(terminal))
                 .addSubcommand(new Describe(terminal))
                 .addSubcommand(new Alter(terminal))
+                .addSubcommand(new Grow(terminal))
                 .addSubcommand(new Fence(terminal))
                 .addSubcommand(new Compact(terminal))
                 .addSubcommand(new Seal(terminal))
@@ -49,7 +53,10 @@ public final class LogCommand implements Runnable {
         throw UsageErrors.commandMissing(spec);
     }
 
-    @Command(name = "create", mixinStandardHelpOptions = true, description = "Create a log.")
+    @Command(
+            name = "create",
+            mixinStandardHelpOptions = true,
+            description = "Create a log, or a topic with partitions.")
     static final class Create extends ClientCommand {
         @Parameters(
                 paramLabel = "LOG",
@@ -62,7 +69,8 @@ public final class LogCommand implements Runnable {
         @Option(
                 names = "--partitions",
                 paramLabel = "COUNT",
-                description = "Create the logs LOG/0, LOG/1 and so on, over which appends to LOG are spread by key.")
+                description =
+                        "Create a topic: the logs LOG/0, LOG/1 and so on, over which appends to LOG are spread by key.")
         @Nullable
         Integer partitions;
 
@@ -76,26 +84,70 @@ public final class LogCommand implements Runnable {
         @Override
         protected void run(Walnut walnut) throws IOException {
             LogSettings limits = settings.on(LogSettings.KEEP_ALL);
+            Map<String, @Nullable Object> created;
             if (partitions != null) {
-                createPartitions(walnut.partitioned(log), partitions, limits);
-                return;
+                created = createPartitions(walnut.partitioned(log), partitions, limits);
+            } else if (ifAbsent) {
+                created = createIfAbsent(walnut, log, limits)
+                        .map(LogRows::row)
+                        .orElseGet(() -> topicRow(walnut.partitioned(log)));
+            } else {
+                created = LogRows.row(walnut.createLog(log, limits));
             }
-            LogInfo created = ifAbsent ? walnut.createLogIfAbsent(log, limits) : walnut.createLog(log, limits);
-            client.output.print(terminal, LogRows.row(created));
+            // Like the other settings, they are left alone in a log that exists, unless an interrupted creation has
+            // left them out.
+            if (settings.changesWebHook() && webHook(walnut, log).equals(WebHookSettings.NONE)) {
+                try {
+                    walnut.setWebHook(log, settings.on(WebHookSettings.NONE));
+                } catch (WalnutException e) {
+                    terminal.err()
+                            .println(
+                                    "walnut: '" + log
+                                            + "' exists now, but without settings for web hooks; set them with 'walnut log alter'");
+                    throw e;
+                }
+            }
+            client.output.print(terminal, created);
         }
 
-        private void createPartitions(PartitionedLog logs, int count, LogSettings limits) throws IOException {
+        private Map<String, @Nullable Object> createPartitions(PartitionedLog logs, int count, LogSettings limits) {
             UsageErrors.require(client.spec, "--partitions", count, 1);
             if (ifAbsent) {
                 logs.createIfAbsent(count, limits);
             } else {
                 logs.create(count, limits);
             }
-            Map<String, @Nullable Object> created = new LinkedHashMap<>();
-            created.put("name", log);
-            created.put("partitions", logs.logs().size());
-            client.output.print(terminal, created);
+            return topicRow(logs);
         }
+    }
+
+    /** Creates a log unless a log or a topic has its name. Returns the log, or empty for a topic. */
+    public static Optional<LogInfo> createIfAbsent(Walnut walnut, String name, LogSettings settings) {
+        try {
+            return Optional.of(walnut.createLogIfAbsent(name, settings));
+        } catch (WalnutException.Refused | WalnutException.PermissionDenied refused) {
+            try {
+                if (!Partitions.of(walnut, name).isEmpty()) {
+                    return Optional.empty();
+                }
+            } catch (WalnutException.LogNotFound | WalnutException.PermissionDenied e) {
+                refused.addSuppressed(e);
+            }
+            throw refused;
+        }
+    }
+
+    private static Map<String, @Nullable Object> topicRow(PartitionedLog topic) {
+        Map<String, @Nullable Object> row = new LinkedHashMap<>();
+        row.put("name", topic.name());
+        row.put("partitions", topic.logs().size());
+        return row;
+    }
+
+    private static WebHookSettings webHook(Walnut walnut, String name) {
+        return Partitions.of(walnut, name).isEmpty()
+                ? walnut.details(name).webHook()
+                : walnut.partitioned(name).describe().webHook();
     }
 
     @Command(name = "ls", aliases = "list", mixinStandardHelpOptions = true, description = "List logs, sorted by name.")
@@ -107,12 +159,22 @@ public final class LogCommand implements Runnable {
                 description = "List only logs whose names start with this.")
         String prefix;
 
+        @Option(names = "--topics", description = "List each topic once, in place of its partitions.")
+        boolean topics;
+
         Ls(Terminal terminal) {
             super(terminal);
         }
 
         @Override
         protected void run(Walnut walnut) throws IOException {
+            if (topics) {
+                client.output.print(
+                        terminal,
+                        LogRows.TOPIC_COLUMNS,
+                        walnut.listTopics(prefix).stream().map(LogRows::row).toList());
+                return;
+            }
             client.output.print(
                     terminal,
                     LogRows.COLUMNS,
@@ -123,9 +185,9 @@ public final class LogCommand implements Runnable {
     @Command(
             name = "describe",
             mixinStandardHelpOptions = true,
-            description = "Show the state, the settings and the cursors of a log.")
+            description = "Show the state, the settings and the consumers of a log or topic.")
     static final class Describe extends ClientCommand implements PrintingCommand {
-        @Parameters(paramLabel = "LOG", description = "Name of the log.")
+        @Parameters(paramLabel = "LOG", description = "Name of the log or topic.")
         String log;
 
         Describe(Terminal terminal) {
@@ -134,14 +196,18 @@ public final class LogCommand implements Runnable {
 
         @Override
         protected void run(Walnut walnut) throws IOException {
-            LogInfo info = walnut.describe(log);
+            if (!Partitions.of(walnut, log).isEmpty()) {
+                client.output.print(
+                        terminal, LogRows.row(walnut.partitioned(log).describe(), client.output));
+                return;
+            }
             try {
-                client.output.print(terminal, LogRows.row(walnut.details(log)));
+                client.output.print(terminal, LogRows.row(walnut.details(log), client.output));
             } catch (WalnutException.Unavailable e) {
                 if (walnut.status().stateVersion() > 1) {
                     throw e;
                 }
-                client.output.print(terminal, LogRows.row(info)); // nodes of the first release have no details
+                client.output.print(terminal, LogRows.row(walnut.describe(log))); // release 0.1.0 has no details
             }
         }
     }
@@ -149,9 +215,10 @@ public final class LogCommand implements Runnable {
     @Command(
             name = "alter",
             mixinStandardHelpOptions = true,
-            description = "Change settings of a log. Those that are not named stay as they are.")
+            description =
+                    "Change settings of a log, or of all partitions of a topic. Those that are not named stay as they are.")
     static final class Alter extends ClientCommand {
-        @Parameters(paramLabel = "LOG", description = "Name of the log.")
+        @Parameters(paramLabel = "LOG", description = "Name of the log or topic.")
         String log;
 
         @Mixin
@@ -164,11 +231,45 @@ public final class LogCommand implements Runnable {
         @Override
         protected void run(Walnut walnut) throws IOException {
             LogSettings change = settings.on(LogSettings.UNCHANGED);
-            if (change.equals(LogSettings.UNCHANGED)) {
+            if (change.equals(LogSettings.UNCHANGED) && !settings.changesWebHook()) {
                 throw new ParameterException(
                         client.spec.commandLine(), "nothing to change; expected a setting, such as --max-age 7d");
             }
-            client.output.print(terminal, LogRows.row(walnut.alter(log, change)));
+            if (settings.changesWebHook()) {
+                walnut.setWebHook(log, settings.on(webHook(walnut, log)));
+            }
+            if (Partitions.of(walnut, log).isEmpty()) {
+                client.output.print(terminal, LogRows.row(walnut.alter(log, change), client.output));
+            } else {
+                PartitionedLog topic = walnut.partitioned(log);
+                topic.alter(change);
+                client.output.print(terminal, LogRows.row(topic.describe(), client.output));
+            }
+        }
+    }
+
+    @Command(
+            name = "grow",
+            mixinStandardHelpOptions = true,
+            description =
+                    "Add partitions to a topic. Most keys then have another partition, so their new records can be read before their old ones.")
+    static final class Grow extends ClientCommand {
+        @Parameters(index = "0", paramLabel = "TOPIC", description = "Name of the topic.")
+        String name;
+
+        @Parameters(index = "1", paramLabel = "COUNT", description = "Number of partitions that the topic is to have.")
+        int count;
+
+        Grow(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        protected void run(Walnut walnut) throws IOException {
+            UsageErrors.require(client.spec, "COUNT", count, 1);
+            PartitionedLog topic = walnut.partitioned(name);
+            topic.grow(count);
+            client.output.print(terminal, topicRow(topic));
         }
     }
 
@@ -199,7 +300,7 @@ public final class LogCommand implements Runnable {
             mixinStandardHelpOptions = true,
             description = "Compact a log by key now, instead of waiting for the leader to do it.")
     static final class Compact extends ClientCommand {
-        @Parameters(paramLabel = "LOG", description = "Name of a log with the setting --compact-by-key.")
+        @Parameters(paramLabel = "LOG", description = "Name of a log or topic with the setting --compact-by-key.")
         String log;
 
         Compact(Terminal terminal) {
@@ -208,7 +309,13 @@ public final class LogCommand implements Runnable {
 
         @Override
         protected void run(Walnut walnut) throws IOException {
-            client.output.print(terminal, LogRows.row(walnut.compact(log)));
+            List<String> partitions = Partitions.of(walnut, log);
+            partitions.forEach(walnut::compact);
+            client.output.print(
+                    terminal,
+                    partitions.isEmpty()
+                            ? LogRows.row(walnut.compact(log), client.output)
+                            : LogRows.row(walnut.partitioned(log).describe(), client.output));
         }
     }
 
@@ -234,19 +341,20 @@ public final class LogCommand implements Runnable {
             name = "rm",
             aliases = "delete",
             mixinStandardHelpOptions = true,
-            description = "Delete a log and its records.")
+            description = "Delete a log or topic, and its records.")
     static final class Rm extends ClientCommand {
-        @Parameters(paramLabel = "LOG", description = "Name of the log.")
+        @Parameters(paramLabel = "LOG", description = "Name of the log or topic.")
         String log;
 
         @Option(
                 names = "--force",
-                description =
-                        "Allow this for one partition of a topic, although clients then miss records of the others, and for "
-                                + KafkaLogs.GROUPS + ", although Kafka consumer groups lose their offsets.")
+                description = "Allow this for the last partition of a topic, and for " + KafkaLogs.GROUPS
+                        + ", although Kafka consumer groups lose their offsets.")
         boolean force;
 
-        @Option(names = "--partitions", description = "Delete the logs LOG/0, LOG/1 and so on, instead of the log LOG.")
+        @Option(
+                names = "--partitions",
+                description = "Delete the logs LOG/0, LOG/1 and so on, even if they were created one by one.")
         boolean partitions;
 
         Rm(Terminal terminal) {

@@ -1,11 +1,19 @@
 package io.walnut.cli.log;
 
+import io.walnut.cli.output.Output;
 import io.walnut.client.LogDetails;
 import io.walnut.client.LogInfo;
+import io.walnut.client.LogSettings;
+import io.walnut.client.TopicDetails;
+import io.walnut.client.TopicInfo;
+import io.walnut.client.WebHookSettings;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Turns a log into the fields that are printed. */
@@ -13,10 +21,96 @@ public final class LogRows {
     static final List<String> COLUMNS =
             List.of("name", "id", "start_offset", "end_offset", "sealed", "created", "last_append");
 
+    static final List<String> TOPIC_COLUMNS =
+            List.of("name", "partitions", "record_count", "sealed", "created", "last_append");
+
+    private static final Set<String> RENAMED = Set.of("compaction_lag_ms", "quota_bytes", "quota_appends");
+
     private LogRows() {}
 
-    static Map<String, @Nullable Object> row(LogDetails details) {
+    /** In JSON, the fields that HTTP also has are followed by the earlier names of the settings. A table has each setting once. */
+    static Map<String, @Nullable Object> row(LogDetails details, Output output) {
         Map<String, @Nullable Object> row = row(details.log());
+        LogInfo log = details.log();
+        row.put("record_count", log.endOffset() - log.startOffset() - details.compactedRecords());
+        Map<String, Long> lag = new TreeMap<>();
+        details.cursorInfos().forEach(cursor -> lag.put(cursor.name(), cursor.lag()));
+        putSettings(row, details.settings(), details.webHook(), lag, output);
+        earlierFields(details).forEach((name, value) -> {
+            if (output != Output.TABLE || !RENAMED.contains(name)) {
+                row.putIfAbsent(name, value);
+            }
+        });
+        return row;
+    }
+
+    static Map<String, @Nullable Object> row(TopicDetails details, Output output) {
+        Map<String, @Nullable Object> row = row(details.topic());
+        row.put("bytes", details.bytes());
+        putSettings(row, details.settings(), details.webHook(), details.lag(), output);
+        row.put("differing_settings", details.differingSettings());
+        if (output != Output.TABLE) {
+            row.put("logs", details.logs().stream().map(LogRows::row).toList());
+        }
+        return row;
+    }
+
+    private static void putSettings(
+            Map<String, @Nullable Object> row,
+            LogSettings given,
+            WebHookSettings webHook,
+            Map<String, Long> lag,
+            Output output) {
+        Map<String, Object> settings = new LinkedHashMap<>();
+        settings.put("max_age_ms", given.maxAgeMs());
+        settings.put("max_records", given.maxRecords());
+        settings.put("max_bytes", given.maxBytes());
+        settings.put("idle_seal_ms", given.idleSealMs());
+        settings.put("compact_by_key", given.compactByKey());
+        settings.put("keep_deletes_ms", given.keepDeletesMs());
+        settings.put("compression", given.compression().name().toLowerCase(Locale.ROOT));
+        settings.put("max_record_bytes", given.maxRecordBytes());
+        settings.put("max_bytes_per_second", given.maxBytesPerSecond());
+        settings.put("max_appends_per_second", given.maxAppendsPerSecond());
+        settings.put("min_compaction_lag_ms", given.minCompactionLagMs());
+        settings.put("keep_local_ms", given.keepLocalMs());
+        settings.put("keep_local_bytes", given.keepLocalBytes());
+        settings.put("idempotency_window_ms", given.idempotencyWindowMs());
+        settings.put("webhook_headers", String.join(",", webHook.headers()));
+        settings.put("webhook_key", String.join(",", webHook.key()));
+        settings.put("webhook_idempotency_key", String.join(",", webHook.idempotencyKey()));
+        if (output == Output.TABLE) {
+            row.putAll(settings);
+            row.put(
+                    "groups",
+                    lag.entrySet().stream()
+                            .map(group -> group.getKey() + " (lag " + group.getValue() + ")")
+                            .collect(Collectors.joining(", ")));
+        } else {
+            row.put("settings", settings);
+            row.put(
+                    "groups",
+                    lag.entrySet().stream()
+                            .map(group ->
+                                    new TreeMap<>(Map.of("name", group.getKey(), "lag", group.getValue())).reversed())
+                            .toList());
+        }
+    }
+
+    public static Map<String, @Nullable Object> row(TopicInfo topic) {
+        Map<String, @Nullable Object> row = new LinkedHashMap<>();
+        row.put("name", topic.name());
+        row.put("id", topic.id());
+        row.put("partitions", topic.partitions());
+        row.put("record_count", topic.recordCount());
+        row.put("sealed", topic.sealed());
+        row.put("created", topic.created().toString());
+        row.put("last_append", topic.lastAppend().map(Object::toString).orElse(null));
+        return row;
+    }
+
+    private static Map<String, @Nullable Object> earlierFields(LogDetails details) {
+        Map<String, @Nullable Object> row = new LinkedHashMap<>();
         if (details.stableOffset() < details.log().endOffset()) {
             row.put("stable_offset", details.stableOffset());
         }

@@ -5,7 +5,9 @@ import io.walnut.cli.options.UnitOptions;
 import io.walnut.cli.options.UsageErrors;
 import io.walnut.client.LogSettings;
 import io.walnut.client.LogSettings.Compression;
+import io.walnut.client.WebHookSettings;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
@@ -14,7 +16,6 @@ import picocli.CommandLine.TypeConversionException;
 
 /** The settings of a log, a mixin for commands that create or change one. */
 public final class SettingsOptions {
-    private static final String NONE = "none";
 
     @Option(
             names = "--max-age",
@@ -41,7 +42,7 @@ public final class SettingsOptions {
     Long maxBytes;
 
     @Option(
-            names = "--seal-idle",
+            names = {"--idle-seal", "--seal-idle"},
             paramLabel = "TIME",
             converter = AgeConverter.class,
             description = "Seal the log when nothing has been appended for this long: 30m, 1d; none to leave it open.")
@@ -70,7 +71,7 @@ public final class SettingsOptions {
     Duration keepDeletes;
 
     @Option(
-            names = "--compaction-lag",
+            names = {"--min-compaction-lag", "--compaction-lag"},
             paramLabel = "TIME",
             converter = AgeConverter.class,
             description = "Compact only records that are at least this old: 10m, 1d; none for all records.")
@@ -90,7 +91,7 @@ public final class SettingsOptions {
     Compression compression;
 
     @Option(
-            names = "--max-record-size",
+            names = {"--max-record-bytes", "--max-record-size"},
             paramLabel = "SIZE",
             converter = SizeConverter.class,
             description = "Refuse larger records; none for the limit of the cluster.")
@@ -98,7 +99,7 @@ public final class SettingsOptions {
     Long maxRecordSize;
 
     @Option(
-            names = "--quota-bytes",
+            names = {"--max-bytes-per-second", "--quota-bytes"},
             paramLabel = "SIZE",
             converter = SizeConverter.class,
             description = "Bytes per second that all writers together may append; none for no limit.")
@@ -106,12 +107,53 @@ public final class SettingsOptions {
     Long quotaBytes;
 
     @Option(
-            names = "--quota-appends",
+            names = {"--max-appends-per-second", "--quota-appends"},
             paramLabel = "N",
             converter = CountConverter.class,
             description = "Batches per second that all writers together may append; none for no limit.")
     @Nullable
     Long quotaAppends;
+
+    @Option(
+            names = "--webhook-headers",
+            paramLabel = "NAMES",
+            description =
+                    "Request headers that the record of a web hook keeps: x-github-event,ce-*; none for no header.")
+    @Nullable
+    String webHookHeaders;
+
+    @Option(
+            names = "--webhook-key",
+            paramLabel = "SOURCES",
+            description = "Where a web hook has its key: header:NAME or json:/POINTER; none for no key.")
+    @Nullable
+    String webHookKey;
+
+    @Option(
+            names = "--webhook-idempotency-key",
+            paramLabel = "SOURCES",
+            description = "Where a web hook has the id by which a second delivery is recognised, in the same form.")
+    @Nullable
+    String webHookIdempotencyKey;
+
+    boolean changesWebHook() {
+        return webHookHeaders != null || webHookKey != null || webHookIdempotencyKey != null;
+    }
+
+    /** Returns these settings for web hooks with the options that were given. */
+    WebHookSettings on(WebHookSettings before) {
+        return new WebHookSettings(
+                items(webHookHeaders, before.headers()),
+                items(webHookKey, before.key()),
+                items(webHookIdempotencyKey, before.idempotencyKey()));
+    }
+
+    private static List<String> items(@Nullable String option, List<String> before) {
+        if (option == null) {
+            return before;
+        }
+        return option.isBlank() || option.equalsIgnoreCase("none") ? List.of() : List.of(option.split(",", -1));
+    }
 
     /** Returns these settings with the options that were given. */
     LogSettings on(LogSettings before) {
@@ -138,7 +180,7 @@ public final class SettingsOptions {
     public static final class AgeConverter implements ITypeConverter<Duration> {
         @Override
         public Duration convert(String text) {
-            return text.equalsIgnoreCase(NONE) ? Duration.ZERO : new ClientOptions.TimeConverter().convert(text);
+            return text.equalsIgnoreCase("none") ? Duration.ZERO : new ClientOptions.TimeConverter().convert(text);
         }
     }
 
@@ -164,7 +206,7 @@ public final class SettingsOptions {
     static final class CountConverter implements ITypeConverter<Long> {
         @Override
         public Long convert(String text) {
-            return text.equalsIgnoreCase(NONE) ? 0L : UsageErrors.positive(text);
+            return text.equalsIgnoreCase("none") ? 0L : UsageErrors.positive(text);
         }
     }
 
@@ -172,7 +214,7 @@ public final class SettingsOptions {
     public static final class SizeConverter implements ITypeConverter<Long> {
         @Override
         public Long convert(String text) {
-            if (text.equalsIgnoreCase(NONE)) {
+            if (text.equalsIgnoreCase("none")) {
                 return 0L;
             }
             long bytes = UnitOptions.size(text);

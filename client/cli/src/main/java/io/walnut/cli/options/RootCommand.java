@@ -2,6 +2,7 @@ package io.walnut.cli.options;
 
 import io.walnut.cli.help.Examples;
 import io.walnut.cli.output.ExitCode;
+import io.walnut.cli.output.Output;
 import io.walnut.cli.output.QuietExitException;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.WalnutException;
@@ -13,7 +14,10 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import org.jspecify.annotations.Nullable;
@@ -96,6 +100,11 @@ public final class RootCommand implements Runnable {
         if (!(failure instanceof QuietExitException)) {
             err.println("walnut: " + message(failure, GlobalOptions.ofCommand(parsed)));
         }
+        ClientOptions client = GlobalOptions.ofCommand(parsed);
+        Throwable cause = failure instanceof QuietExitException ? failure.getCause() : failure;
+        if (client != null && client.output != Output.TABLE && cause instanceof WalnutException refusal) {
+            err.println(Output.json(problem(refusal)));
+        }
         if (debug(parsed)) {
             StringWriter trace = new StringWriter();
             failure.printStackTrace(new PrintWriter(trace));
@@ -103,6 +112,15 @@ public final class RootCommand implements Runnable {
         }
         err.flush();
         return code;
+    }
+
+    /** Returns the fields that the same error has over HTTP. */
+    private static Map<String, Object> problem(WalnutException failure) {
+        Map<String, Object> fields = new LinkedHashMap<>();
+        fields.put("code", failure.code().name().replace("ERROR_CODE_", "").toLowerCase(Locale.ROOT));
+        fields.put("detail", String.valueOf(failure.getMessage()));
+        fields.put("may_have_been_applied", failure.mayHaveBeenApplied());
+        return fields;
     }
 
     private static boolean debug(ParseResult parsed) {

@@ -5,6 +5,7 @@ import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.options.FilterOptions;
 import io.walnut.cli.options.NodeOption;
 import io.walnut.cli.options.UsageErrors;
+import io.walnut.cli.options.WhenConverter;
 import io.walnut.cli.output.ExitCode;
 import io.walnut.cli.output.PrintingCommand;
 import io.walnut.cli.output.RecordPrinter;
@@ -14,6 +15,7 @@ import io.walnut.client.ReadOptions;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -21,6 +23,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -35,7 +38,7 @@ public final class ReadCommand implements Callable<Integer>, PrintingCommand {
 
     @Parameters(
             paramLabel = "LOG",
-            description = "Name of the log, or of partitions, which are printed one after the other.")
+            description = "Name of the log, or of a topic, whose partitions are printed one after the other.")
     String log;
 
     @Option(
@@ -43,6 +46,13 @@ public final class ReadCommand implements Callable<Integer>, PrintingCommand {
             paramLabel = "OFFSET",
             description = "First offset to print (default: the start of the log).")
     Optional<Long> from;
+
+    @Option(
+            names = "--time",
+            paramLabel = "TIME",
+            converter = WhenConverter.class,
+            description = "Start at the first record that was appended at this time or later, as for 'walnut find'.")
+    Optional<Instant> time;
 
     @Option(names = "--max", paramLabel = "COUNT", description = "Maximum number of records to print.")
     Optional<Long> max;
@@ -67,15 +77,20 @@ public final class ReadCommand implements Callable<Integer>, PrintingCommand {
     public Integer call() throws IOException {
         from.ifPresent(offset -> UsageErrors.require(spec, "--from", offset, 0));
         max.ifPresent(count -> UsageErrors.require(spec, "--max", count, 1));
+        if (from.isPresent() && time.isPresent()) {
+            throw new ParameterException(
+                    spec.commandLine(), "--from and --time each say where to start; give only one");
+        }
         try (Walnut walnut = node.connect(client, terminal)) {
-            // An offset belongs to one log.
-            List<String> partitions =
-                    from.isPresent() ? List.of() : Partitions.of(walnut, log, () -> node.describe(walnut, log));
+            List<String> partitions = Partitions.of(walnut, log, () -> node.describe(walnut, log));
+            if (from.isPresent()) {
+                Partitions.requireAtMostOne(partitions, "--from", "use --time");
+            }
             RecordPrinter printer = new RecordPrinter(terminal, client.output, false);
             long left = max.orElse(Long.MAX_VALUE);
             for (String name : partitions.isEmpty() ? List.of(log) : partitions) {
-                ReadOptions range = ReadOptions.from(
-                                from.orElseGet(() -> node.describe(walnut, name).startOffset()))
+                ReadOptions range = ReadOptions.from(from.or(() -> time.map(at -> walnut.offsetAt(name, at)))
+                                .orElseGet(() -> node.describe(walnut, name).startOffset()))
                         .max(left);
                 try (LogReader reader = walnut.read(name, filter.applyTo(node.applyTo(range), terminal))) {
                     for (StoredRecord record : reader) {

@@ -1,5 +1,6 @@
 package io.walnut.cli.tail;
 
+import io.walnut.cli.log.Partitions;
 import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.options.FilterOptions;
 import io.walnut.cli.options.NodeOption;
@@ -12,11 +13,17 @@ import io.walnut.client.LogInfo;
 import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
 import io.walnut.client.StoredRecord;
+import io.walnut.client.TopicReader;
+import io.walnut.client.TopicRecord;
 import io.walnut.client.Walnut;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -28,12 +35,13 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "tail",
         mixinStandardHelpOptions = true,
-        description = "Print the last records of a log; with -f, wait for new ones until the log is sealed.")
+        description =
+                "Print the last records of a log, or of each partition of a topic; with -f, wait for new ones until the log is sealed.")
 public final class TailCommand implements Callable<Integer>, PrintingCommand {
     private final Terminal terminal;
 
-    @Parameters(paramLabel = "LOG", description = "Name of the log.")
-    String log;
+    @Parameters(paramLabel = "LOG", description = "Name of the log or topic.")
+    String name;
 
     @Option(
             names = {"-f", "--follow"},
@@ -70,24 +78,20 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
     @Override
     public Integer call() throws IOException {
         try (Walnut walnut = node.connect(client, terminal)) {
-            Optional<ReadOptions> options = options(walnut);
-            RecordPrinter printer = new RecordPrinter(terminal, client.output, follow);
-            if (options.isEmpty()) {
-                printer.end();
-                return ExitCode.OK;
+            UsageErrors.require(spec, "--lines", lines, 0);
+            from.ifPresent(offset -> UsageErrors.require(spec, "--from", offset, 0));
+            List<String> partitions = Partitions.of(walnut, name, () -> node.describe(walnut, name));
+            if (from.isPresent()) {
+                Partitions.requireAtMostOne(partitions, "--from", "use -n");
             }
-            try (LogReader reader = follow ? walnut.tail(log, options.get()) : walnut.read(log, options.get())) {
-                while (true) {
-                    StoredRecord record = reader.poll(Duration.ZERO);
-                    if (record == null) {
-                        // About to wait: show what there is.
-                        terminal.flush();
-                        record = reader.next();
+            RecordPrinter printer = new RecordPrinter(terminal, client.output, follow);
+            try {
+                if (follow && !partitions.isEmpty()) {
+                    followTopic(walnut, partitions, printer);
+                } else {
+                    for (String log : partitions.isEmpty() ? List.of(name) : partitions) {
+                        print(walnut, log, printer);
                     }
-                    if (record == null) {
-                        break;
-                    }
-                    printer.print(record);
                 }
                 printer.end();
             } finally {
@@ -97,10 +101,46 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
         return ExitCode.OK;
     }
 
+    private void print(Walnut walnut, String log, RecordPrinter printer) throws IOException {
+        Optional<ReadOptions> options = options(walnut, log);
+        if (options.isPresent()) {
+            try (LogReader reader = follow ? walnut.tail(log, options.get()) : walnut.read(log, options.get())) {
+                for (StoredRecord record; (record = next(reader::poll)) != null; ) {
+                    printer.print(record, log.equals(name) ? null : log);
+                }
+            }
+        }
+    }
+
+    private void followTopic(Walnut walnut, List<String> partitions, RecordPrinter printer) throws IOException {
+        Map<String, Long> offsets = new LinkedHashMap<>();
+        partitions.forEach(
+                log -> offsets.put(log, options(walnut, log).orElseThrow().from()));
+        try (TopicReader reader =
+                walnut.partitioned(name).tail(offsets, each -> filter.applyTo(node.applyTo(each), terminal))) {
+            for (TopicRecord record; (record = next(reader::poll)) != null; ) {
+                printer.print(record.record(), record.log());
+            }
+        }
+    }
+
+    private interface Source<T> {
+        @Nullable
+        T poll(Duration timeout);
+    }
+
+    /** Shows what has been printed before it waits. Returns null at the end. */
+    private <T> @Nullable T next(Source<T> source) throws IOException {
+        T record = source.poll(Duration.ZERO);
+        if (record == null) {
+            terminal.flush();
+            record = source.poll(Duration.ofDays(36_500));
+        }
+        return record;
+    }
+
     /** Returns what to read, or nothing if there are no records to print. */
-    private Optional<ReadOptions> options(Walnut walnut) {
-        UsageErrors.require(spec, "--lines", lines, 0);
-        from.ifPresent(offset -> UsageErrors.require(spec, "--from", offset, 0));
+    private Optional<ReadOptions> options(Walnut walnut, String log) {
         if (from.isPresent()) {
             return Optional.of(filter.applyTo(node.applyTo(ReadOptions.from(from.get())), terminal));
         }
@@ -118,14 +158,14 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
     /** Returns the offset at which readers stop. The end of the log may be in the middle of an open transaction. */
     private long readableEnd(Walnut walnut, LogInfo described) {
         if (!node.isSet()) {
-            return walnut.details(log).stableOffset();
+            return walnut.details(described.name()).stableOffset();
         }
         // Details need a majority, but a single node tells its readers where they stop.
         ReadOptions last = ReadOptions.from(findStart(walnut, described, 1))
                 .max(1)
                 .skipTrimmed()
                 .skipLost();
-        try (LogReader reader = walnut.read(log, node.applyTo(last))) {
+        try (LogReader reader = walnut.read(described.name(), node.applyTo(last))) {
             reader.next();
             return reader.endOffset();
         }
@@ -144,7 +184,7 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
                 return described.startOffset();
             }
             step = Math.clamp(step, missing, start - described.startOffset());
-            long found = countRecords(walnut, start - step, start, missing + 1);
+            long found = countRecords(walnut, described.name(), start - step, start, missing + 1);
             if (found > missing) {
                 step /= 2;
             } else {
@@ -156,7 +196,7 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
         return start;
     }
 
-    private long countRecords(Walnut walnut, long from, long to, long limit) {
+    private long countRecords(Walnut walnut, String log, long from, long to, long limit) {
         ReadOptions range = ReadOptions.from(from).max(limit).skipTrimmed().skipLost();
         long count = 0;
         try (LogReader reader = walnut.read(log, node.applyTo(range))) {

@@ -2,23 +2,44 @@ package io.walnut.cli.trim;
 
 import io.walnut.cli.log.KafkaLogs;
 import io.walnut.cli.log.LogRows;
+import io.walnut.cli.log.Partitions;
 import io.walnut.cli.options.ClientCommand;
 import io.walnut.cli.options.UsageErrors;
+import io.walnut.cli.options.WhenConverter;
 import io.walnut.cli.output.Terminal;
+import io.walnut.client.OffsetSelector;
+import io.walnut.client.PartitionedLog;
 import io.walnut.client.Walnut;
 import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 
 /** {@code walnut trim LOG OFFSET}. */
-@Command(name = "trim", mixinStandardHelpOptions = true, description = "Delete the records of a log below an offset.")
+@Command(
+        name = "trim",
+        mixinStandardHelpOptions = true,
+        description = "Delete the records of a log or topic before an offset or a time.")
 public final class TrimCommand extends ClientCommand {
-    @Parameters(index = "0", paramLabel = "LOG", description = "Name of the log.")
+    @Parameters(index = "0", paramLabel = "LOG", description = "Name of the log or topic.")
     String log;
 
-    @Parameters(index = "1", paramLabel = "OFFSET", description = "First offset to keep.")
-    long offset;
+    @Parameters(index = "1", paramLabel = "OFFSET", arity = "0..1", description = "First offset to keep.")
+    @Nullable
+    Long offset;
+
+    @Option(
+            names = "--before-time",
+            paramLabel = "TIME",
+            converter = WhenConverter.class,
+            description = "Instead, delete the records that were appended before this time, such as 2026-01-31 or 7d.")
+    @Nullable
+    Instant time;
 
     @Option(
             names = "--force",
@@ -31,8 +52,24 @@ public final class TrimCommand extends ClientCommand {
 
     @Override
     protected void run(Walnut walnut) throws IOException {
-        UsageErrors.require(client.spec, "OFFSET", offset, 0);
+        if ((offset == null) == (time == null)) {
+            throw new ParameterException(client.spec.commandLine(), "expected either OFFSET or --before-time");
+        }
+        UsageErrors.require(client.spec, "OFFSET", offset == null ? 0 : offset, 0);
         KafkaLogs.protectGroups(client.spec, log, force);
-        client.output.print(terminal, LogRows.row(walnut.trim(log, offset)));
+        List<String> partitions = Partitions.of(walnut, log);
+        if (partitions.isEmpty()) {
+            client.output.print(
+                    terminal,
+                    LogRows.row(walnut.trim(
+                            log, offset != null ? offset : walnut.offsetAt(log, Objects.requireNonNull(time)))));
+            return;
+        }
+        if (offset != null) {
+            Partitions.requireAtMostOne(partitions, "OFFSET", "use --before-time");
+        }
+        PartitionedLog topic = walnut.partitioned(log);
+        topic.trim(offset != null ? OffsetSelector.offset(offset) : OffsetSelector.time(Objects.requireNonNull(time)));
+        client.output.print(terminal, LogRows.row(topic.describe().topic()));
     }
 }

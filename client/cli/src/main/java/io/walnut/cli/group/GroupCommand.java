@@ -1,0 +1,260 @@
+package io.walnut.cli.group;
+
+import io.walnut.cli.options.ClientCommand;
+import io.walnut.cli.options.UsageErrors;
+import io.walnut.cli.options.WhenConverter;
+import io.walnut.cli.output.Output;
+import io.walnut.cli.output.PrintingCommand;
+import io.walnut.cli.output.Terminal;
+import io.walnut.client.ConsumerGroups;
+import io.walnut.client.OffsetSelector;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.text.Printable;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.TypeConversionException;
+
+/** {@code walnut group ...}: workers, Kafka's groups and other users of cursors. */
+@Command(
+        name = "group",
+        mixinStandardHelpOptions = true,
+        synopsisSubcommandLabel = "COMMAND",
+        description = "List, describe, move and delete consumer groups, and replay their dead letters.")
+public final class GroupCommand implements Runnable {
+    private static final String GROUP =
+            "Name of the group. That of a Kafka group may be given without its prefix kafka/.";
+
+    @Spec
+    CommandSpec spec;
+
+    public static CommandLine withSubcommands(Terminal terminal) {
+        return new CommandLine(new GroupCommand())
+                .addSubcommand(new Ls(terminal))
+                .addSubcommand(new Describe(terminal))
+                .addSubcommand(new Seek(terminal))
+                .addSubcommand(new Rm(terminal))
+                .addSubcommand(new GroupReplayCommand(terminal));
+    }
+
+    @Override
+    public void run() {
+        throw UsageErrors.commandMissing(spec);
+    }
+
+    private static ConsumerGroups.Description find(ConsumerGroups groups, String name) {
+        try {
+            return groups.describe(name);
+        } catch (WalnutException.LogNotFound missing) {
+            try {
+                return groups.describe("kafka/" + name);
+            } catch (WalnutException.LogNotFound e) {
+                missing.addSuppressed(e);
+                throw missing;
+            }
+        }
+    }
+
+    /** Returns the full name of a group that is to be changed. */
+    private static String fullName(ConsumerGroups groups, String name, Terminal terminal) {
+        String full = find(groups, name).summary().name();
+        if (!full.equals(name)) {
+            terminal.err().println("walnut: using the Kafka group '" + Printable.of(full) + "'");
+        }
+        return full;
+    }
+
+    private static Map<String, @Nullable Object> row(List<String> columns, @Nullable Object... values) {
+        Map<String, @Nullable Object> row = new LinkedHashMap<>();
+        for (int i = 0; i < values.length; i++) {
+            row.put(columns.get(i), values[i]);
+        }
+        return row;
+    }
+
+    private static final List<String> SUMMARY =
+            List.of("name", "kind", "members_alive", "members_dead", "lag", "lag_seconds", "topics");
+
+    private static Map<String, @Nullable Object> summary(ConsumerGroups.Summary group, Output output) {
+        return row(
+                SUMMARY,
+                group.name(),
+                group.kind().name().toLowerCase(Locale.ROOT),
+                group.aliveMembers(),
+                group.members() - group.aliveMembers(),
+                group.lag(),
+                group.lagTime().toSeconds(),
+                output == Output.TABLE ? String.join(",", group.topics()) : group.topics());
+    }
+
+    @Command(
+            name = "ls",
+            aliases = "list",
+            mixinStandardHelpOptions = true,
+            description = "List the groups with their members and total lag.")
+    static final class Ls extends ClientCommand implements PrintingCommand {
+        Ls(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        protected void run(Walnut walnut) throws IOException {
+            client.output.print(
+                    terminal,
+                    SUMMARY,
+                    walnut.groups().list().stream()
+                            .map(group -> summary(group, client.output))
+                            .toList());
+        }
+    }
+
+    @Command(
+            name = "describe",
+            mixinStandardHelpOptions = true,
+            description = "Show the members of a group, and its position in each log.")
+    static final class Describe extends ClientCommand implements PrintingCommand {
+        private static final List<String> MEMBER = List.of("member", "alive", "client");
+        private static final List<String> POSITION =
+                List.of("log", "offset", "end_offset", "lag", "lag_seconds", "member");
+
+        @Parameters(paramLabel = "GROUP", description = GROUP)
+        String name;
+
+        Describe(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        protected void run(Walnut walnut) throws IOException {
+            ConsumerGroups.Description group = find(walnut.groups(), name);
+            Map<String, @Nullable Object> fields = summary(group.summary(), client.output);
+            var members = group.members().stream()
+                    .map(member -> row(MEMBER, member.id(), member.alive(), member.client()))
+                    .toList();
+            var positions = group.positions().stream()
+                    .map(at -> row(
+                            POSITION,
+                            at.log(),
+                            at.offset(),
+                            at.endOffset(),
+                            at.lag(),
+                            at.lagTime().toSeconds(),
+                            at.member()))
+                    .toList();
+            if (client.output != Output.TABLE) {
+                fields.put("members", members);
+                fields.put("positions", positions);
+                client.output.print(terminal, fields);
+                return;
+            }
+            client.output.print(terminal, fields);
+            if (!members.isEmpty()) {
+                terminal.print("");
+                client.output.print(terminal, MEMBER, members);
+            }
+            terminal.print("");
+            client.output.print(terminal, POSITION, positions);
+        }
+    }
+
+    @Command(name = "seek", mixinStandardHelpOptions = true, description = "Move a group whose members have stopped.")
+    static final class Seek extends ClientCommand {
+        private static final List<String> MOVE = List.of("log", "from_offset", "to_offset", "lag");
+
+        @Parameters(index = "0", paramLabel = "GROUP", description = GROUP)
+        String name;
+
+        @Parameters(
+                index = "1",
+                paramLabel = "TO",
+                converter = TargetConverter.class,
+                description = "start, end, a time as for 'walnut find', or an offset in one log.")
+        OffsetSelector to;
+
+        @Option(
+                names = "--log",
+                paramLabel = "LOG",
+                description = "Move it only in this log or topic, which it need not have read before.")
+        @Nullable
+        String log;
+
+        @Option(names = "--dry-run", description = "Print the moves, and change nothing.")
+        boolean dryRun;
+
+        Seek(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        protected void run(Walnut walnut) throws IOException {
+            ConsumerGroups groups = walnut.groups();
+            String group = fullName(groups, name, terminal);
+            List<ConsumerGroups.Move> moves = dryRun ? groups.planSeek(group, log, to) : groups.seek(group, log, to);
+            client.output.print(
+                    terminal,
+                    MOVE,
+                    moves.stream()
+                            .map(move -> row(
+                                    MOVE,
+                                    move.log(),
+                                    move.from().isPresent() ? move.from().getAsLong() : null,
+                                    move.to(),
+                                    move.lag()))
+                            .toList());
+            if (dryRun) {
+                terminal.err().println("walnut: this was a dry run; nothing has changed");
+            }
+        }
+    }
+
+    static final class TargetConverter implements ITypeConverter<OffsetSelector> {
+        @Override
+        public OffsetSelector convert(String text) {
+            if (text.matches("[0-9]{1,18}")) {
+                return OffsetSelector.offset(Long.parseLong(text));
+            }
+            if (!text.matches("[0-9].*")) {
+                return switch (text.toLowerCase(Locale.ROOT)) {
+                    case "start" -> OffsetSelector.START;
+                    case "end" -> OffsetSelector.END;
+                    default ->
+                        throw new TypeConversionException("found '" + text
+                                + "', expected start, end, a time such as 2h or 2026-01-31, or an offset");
+                };
+            }
+            return OffsetSelector.time(new WhenConverter().convert(text));
+        }
+    }
+
+    @Command(
+            name = "rm",
+            aliases = "delete",
+            mixinStandardHelpOptions = true,
+            description = "Delete the positions of a group whose members have stopped.")
+    static final class Rm extends ClientCommand {
+        @Parameters(paramLabel = "GROUP", description = GROUP)
+        String name;
+
+        Rm(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        protected void run(Walnut walnut) throws IOException {
+            String group = fullName(walnut.groups(), name, terminal);
+            walnut.groups().delete(group);
+            client.output.print(terminal, row(List.of("removed"), group));
+        }
+    }
+}
