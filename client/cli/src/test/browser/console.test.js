@@ -75,8 +75,8 @@ test('the keyboard finds a log, opens a record and turns the page', async t => {
   await page.keyboard.type('/numb');
   await page.locator('#log-list a', {hasText: 'awkward'}).waitFor({state: 'detached'});
   await tabTo(page, '#log-list a');
-  await page.waitForResponse(/v1\/logs/);
-  await page.waitForResponse(/v1\/logs/); // the focus survives a refresh
+  await page.waitForResponse(/v1\/topics/);
+  await page.waitForResponse(/v1\/topics/); // the focus survives a refresh
   await page.keyboard.press('Enter');
   await see(page, '#records tr:first-child', 'number 99');
   await tabTo(page, '#older');
@@ -100,13 +100,46 @@ test('consumers are listed worst first, can be searched, and lead to their logs'
 test('a stuck consumer is marked and comes first, and its names stay text', async t => {
   const page = await open(t, setup.nodes.n1.url);
   // Ten minutes are too long to wait for, and no node accepts such a name.
-  await page.route(/v1\/cursors/, route => route.fulfill({json: {measured_ms: Date.now(), complete: true, cursors: [
-    {log: 'orders/0', name: 'kafka/search-index', lag: 1_204_311, lag_ms: 9_000_000, stalled_ms: 900},
-    {log: 'payments', name: '<img src=x onerror=alert(1)>', lag: 12, lag_ms: 700_000, stalled_ms: 700_000},
-    {log: 'payments', name: 'mailer', lag: 0, lag_ms: 0, stalled_ms: 0},
+  await page.route(/v1\/groups/, route => route.fulfill({json: {measured_ms: Date.now(), complete: true, groups: [
+    {topic: 'orders', logs: 8, name: 'kafka/search-index', active: true, lag: 1_204_311, lag_ms: 9_000_000, stalled_ms: 900},
+    {topic: 'payments', logs: 1, name: '<img src=x onerror=alert(1)>', active: null, lag: 12, lag_ms: 700_000, stalled_ms: 700_000},
+    {topic: 'payments', logs: 1, name: 'mailer', active: false, lag: 0, lag_ms: 0, stalled_ms: 0},
   ]}}));
   await page.click('nav [href="#consumers"]');
   await see(page, '#consumer-rows tr:first-child', '<img src=x onerror=alert(1)> stuck');
+  await see(page, '#consumer-rows', 'mailer no live member');
+  await audit(page);
+});
+
+test('a topic is listed once, with its partitions and groups folded', async t => {
+  const page = await open(t, setup.nodes.n1.url + '#consumers');
+  await see(page, '#consumer-rows tr', /packer.*orders 4 partitions30/);
+  await page.click('#consumer-rows a[href="#logs/orders"]');
+  await see(page, '#log-list a', /orders.*4 partitions · 120/);
+  assert.doesNotMatch(await page.locator('#log-list').innerText(), /orders\/0/);
+  await see(page, '#found-records', 'order 119');
+  await page.click('#partitions summary');
+  await page.click('#partitions a[href="#logs/orders/2"]');
+  await see(page, '#records', 'order');
+});
+
+test('records are found by key, text and time, in steps, and JSON keeps its digits', async t => {
+  const page = await open(t, setup.nodes.n1.url + '#logs/orders');
+  const find = async (key, text, time, note) => {
+    await page.fill('#find-key', key);
+    await page.fill('#find-text', text);
+    await page.fill('#find-time', time);
+    await page.click('#find button');
+    await see(page, '#found-note', note);
+  };
+  await find('customer-3', '', '', /^12 matches in 120 records/);
+  await find('', '', '2999-01-01T00:00', /^0 matches in 0 records/);
+  await find('', 'order', '', /^50 matches.*64 MiB/);
+  await page.click('#find-more');
+  await see(page, '#found-note', /^100 matches/);
+  await find('', 'order 77', '', /^1 match in 120 records.*reached the end/);
+  await page.click('#found-records summary');
+  assert.equal(await page.locator('#found-records .json').textContent(), '{\n  "what": "order 77",\n  "id": 12345678901234567890.10\n}\n');
   await audit(page);
 });
 
@@ -114,7 +147,7 @@ test('every view is accessible, and fits a narrow window', async t => {
   const page = await open(t, setup.nodes.n1.url);
   for (const [view, selector, text] of [
     ['overview', '#segments', 'next entry'], ['logs/numbers', '#records', 'number 99'], ['explain', '#answers', 'leaves 2 of 3'],
-    ['consumers', '#consumer-rows', 'mailer'],
+    ['consumers', '#consumer-rows', 'mailer'], ['logs/orders', '#found-records', 'order 119'],
   ]) {
     await page.goto(`${setup.nodes.n1.url}#${view}`);
     await see(page, selector, text);

@@ -1,8 +1,8 @@
-// The cursors and Kafka groups of all logs, the worst first.
+// The consumer groups, with a row for each of their topics and logs, the worst first.
 
 import {latestOnly} from './api.js';
 import {$, figure, h, show} from './dom.js';
-import {number, sentence, span, visible} from './format.js';
+import {count, number, sentence, span, visible} from './format.js';
 import {whyNoLogs} from './logs.js';
 
 const LISTED = 100;
@@ -21,15 +21,15 @@ export async function refreshConsumers(session) {
 
 async function load() {
   const contains = $('consumer-search').value.trim();
-  const answer = await getCursors('cursors', {contains, limit: LISTED});
+  const answer = await getCursors('groups', {contains, limit: LISTED});
   if (!answer) return;
   if (answer.error) return showCursors([], sentence(answer.message) + '.');
-  showCursors(answer.cursors, answer.stale ? `May be out of date: ${answer.stale}.`
+  showCursors(answer.groups, answer.stale ? `May be out of date: ${answer.stale}.`
     : answer.measured_ms === undefined ? 'This node has not measured the lag yet.'
-    : !answer.complete ? 'Only the cursors that are furthest behind are listed. Open a log to see its other cursors.'
-    : answer.cursors.length > 0 ? `Measured ${span(Date.now() - answer.measured_ms)} ago.`
-    : contains ? 'No cursor or log has that in its name.'
-    : 'No cursors yet. A consumer or a Kafka group appears here when it commits an offset.');
+    : !answer.complete ? 'Only the partitions that are furthest behind are counted. Open a topic to see the totals of its groups.'
+    : answer.groups.length > 0 ? `Measured ${span(Date.now() - answer.measured_ms)} ago.`
+    : contains ? 'No group or topic has that in its name.'
+    : 'No groups yet. A group appears here when it commits an offset.');
 }
 
 function showCursors(cursors, note) {
@@ -37,15 +37,20 @@ function showCursors(cursors, note) {
   $('consumer-table').hidden = cursors.length === 0;
   show($('consumer-note'), note);
   show($('consumer-figures'), cursors.length > 0 && [
-    counted('stuck', isStuck), counted('behind', cursor => cursor.lag > 0 && !isStuck(cursor)), counted('up to date', cursor => cursor.lag === 0)]);
+    counted('stuck', isStuck), counted('stopped', isStopped), counted('behind', cursor => cursor.lag > 0 && isRunning(cursor)),
+    counted('up to date', cursor => cursor.lag === 0 && isRunning(cursor))]);
   show($('consumer-rows'), cursors.toSorted((a, b) => isStuck(b) - isStuck(a) || b.lag_ms - a.lag_ms).map(row));
 }
 
 const isStuck = cursor => cursor.stalled_ms > STUCK_MS;
+const isStopped = cursor => cursor.active === false && !isStuck(cursor);
+const isRunning = cursor => !isStuck(cursor) && !isStopped(cursor);
 
-const row = cursor => h('tr', {'data-key': `${cursor.log} ${cursor.name}`},
-  h('td', {}, h('span', {class: 'data'}, visible(cursor.name)), isStuck(cursor) && [' ', h('b', {class: 'problem'}, 'stuck')]),
-  h('td', {}, h('a', {href: '#logs/' + cursor.log, class: 'data'}, visible(cursor.log))),
+const row = cursor => h('tr', {'data-key': `${cursor.topic} ${cursor.name}`},
+  h('td', {}, h('span', {class: 'data'}, visible(cursor.name)), isStuck(cursor) && [' ', h('b', {class: 'problem'}, 'stuck')],
+    cursor.active === false && [' ', h('b', {class: 'problem'}, 'no live member')]),
+  h('td', {}, h('a', {href: '#logs/' + cursor.topic, class: 'data'}, visible(cursor.topic)),
+    cursor.logs > 1 && [' ', h('span', {class: 'muted'}, count(cursor.logs, 'partition'))]),
   h('td', {}, number(cursor.lag)),
   duration(cursor.lag_ms, FAR_BEHIND_MS),
   duration(cursor.stalled_ms, STUCK_MS));

@@ -1,13 +1,13 @@
-// The list of logs with its search, and the details and records of one log.
+// The list of logs and topics with its search, and the details and records of one of them.
 
 import {latestOnly} from './api.js';
 import {$, facts, h, show} from './dom.js';
-import {clock, compact, count, field, number, sentence, size, span, visible} from './format.js';
+import {compact, count, number, sentence, size, span, visible} from './format.js';
+import {hasKey, recordRow} from './records.js';
+import {isSearching, resetSearch, showNewest} from './search.js';
 
 const LISTED = 50;
 const ROWS = 25;
-const PREVIEW = 160;
-const KEY_PREVIEW = 40;
 
 const getList = latestOnly();
 const getDetails = latestOnly();
@@ -19,7 +19,6 @@ let ends = new Map();
 let open = null;
 
 const fresh = name => ({name, id: undefined, following: true, records: [], from: 0, next: 0});
-const hasKey = record => (record.key ?? record.key_base64) !== undefined;
 
 export function whyNoLogs(session) {
   return !session.shows_logs
@@ -46,62 +45,90 @@ function choose(name) {
   show($('log-facts'));
   show($('log-note'), !name && 'Choose a log to see its offsets, its cursors and its newest records.');
   showRecords();
-  $('tail').hidden = true;
+  resetSearch(name);
+  $('tail').hidden = $('find').hidden = true;
   if (name && !isFirst) $('log-name').focus();
 }
 
 async function refreshList() {
-  const answer = await getList('logs', {contains: $('search').value.trim(), after: page.after, limit: LISTED});
+  const answer = await getList('topics', {contains: $('search').value.trim(), after: page.after, limit: LISTED});
   if (!answer) return;
   if (answer.error) return show($('list-note'), sentence(answer.message) + '.');
-  const grew = log => log.end_offset > ends.get(log.id);
-  show($('log-list'), answer.logs.map(log => h('li', {'data-key': log.name},
+  const grew = log => ends.has(log.id) && log.last_append !== ends.get(log.id);
+  show($('log-list'), answer.topics.map(log => h('li', {'data-key': log.name},
     h('a', {'href': '#logs/' + log.name, 'aria-current': log.name === open.name ? 'true' : undefined},
       h('span', {class: grew(log) ? 'name growing' : 'name'}, visible(log.name)), ' ',
-      h('span', {class: 'muted', title: 'records'}, log.sealed && 'sealed · ', compact(log.record_count))))));
-  ends = new Map(answer.logs.map(log => [log.id, log.end_offset]));
+      h('span', {class: 'muted', title: 'records'}, log.sealed && 'sealed · ', log.partitions > 0 && count(log.partitions, 'partition') + ' · ', compact(log.record_count))))));
+  ends = new Map(answer.topics.map(log => [log.id, log.last_append]));
   page.next = answer.next_after;
   $('more-logs').hidden = page.next === undefined;
   $('first-logs').hidden = page.after === undefined;
   show($('list-note'), answer.stale ? `May be out of date: ${answer.stale}.`
-    : answer.logs.length > 0 ? ''
+    : answer.topics.length > 0 ? ''
     : page.next !== undefined ? 'No match so far. The next page searches on.'
     : $('search').value ? 'No log has that in its name.'
     : ['No logs yet. Create one with ', h('code', {}, 'walnut log create NAME'), '.']);
 }
 
 async function refreshLog() {
-  const log = await getDetails('log', {log: open.name});
+  let log = await getDetails('topic', {log: open.name});
+  if (log?.partitions === 0) log = await getDetails('log', {log: open.name});
   if (!log) return;
   if (log.error) {
     if (log.error !== 'offline') {
-      $('tail').hidden = true;
+      $('tail').hidden = $('find').hidden = $('found').hidden = true;
       show($('log-facts'));
     }
     return show($('log-note'), sentence(log.message) + '.');
   }
   if (open.id !== log.id) open = {...fresh(open.name), id: log.id}; // also after it was deleted and created again
-  show($('log-facts'), details(log));
-  $('tail').hidden = !log.readable;
-  if (!log.readable) show($('log-note'), "Its records need the permission 'read'.");
+  show($('log-facts'), log.partitions ? topicDetails(log) : details(log));
+  $('find').hidden = !log.readable;
+  $('tail').hidden = !log.readable || isSearching() || Boolean(log.partitions);
+  if (!log.readable) return show($('log-note'), "Its records need the permission 'read'.");
+  if (isSearching() || log.partitions) show($('log-note'), log.stale && `May be out of date: ${log.stale}.`);
+  if (isSearching()) return;
+  if (log.partitions) await showNewest(log.partitions);
   else if (open.following) await load({from: open.next, last: ROWS}, open.records);
 }
 
-function details(log) {
-  const {settings} = log;
-  const limits = [
+function keeps(settings) {
+  return [
     settings.max_age_ms > 0 && span(settings.max_age_ms),
     settings.max_records > 0 && count(settings.max_records, settings.compact_by_key ? 'offset' : 'record'),
     settings.max_bytes > 0 && size(settings.max_bytes),
     settings.compact_by_key && 'latest of each key',
-  ].filter(Boolean);
+  ].filter(Boolean).join(', ') || 'everything';
+}
+
+function topicDetails(topic) {
+  return [
+    facts([
+      ['Records', number(topic.record_count)],
+      ['Partitions', number(topic.partitions)],
+      ['Size', size(topic.bytes)],
+      ['Keeps', keeps(topic.settings)],
+      topic.differing_settings.length > 0 && ['Partitions differ in', topic.differing_settings.join(', ')],
+      ['Last append', topic.last_append ? `${span(Date.now() - Date.parse(topic.last_append))} ago` : 'never'],
+    ]),
+    h('details', {class: 'cursors', id: 'partitions'},
+      h('summary', {}, count(topic.partitions, 'partition')),
+      h('ul', {}, topic.logs.map(log => h('li', {},
+        h('a', {href: '#logs/' + log.name, class: 'data'}, visible(log.name)), ' ', count(log.record_count, 'record'))))),
+    topic.groups.length > 0 && h('details', {class: 'cursors'},
+      h('summary', {}, count(topic.groups.length, 'group')),
+      h('ul', {}, topic.groups.map(group => h('li', {}, h('span', {class: 'data'}, visible(group.name)), ` ${number(group.lag)} behind`)))),
+  ];
+}
+
+function details(log) {
   return [
     facts([
       ['Records', number(log.record_count)],
       ['First offset', number(log.start_offset)],
       ['Next offset', log.sealed ? 'sealed' : number(log.end_offset)],
       ['Size', size(log.bytes)],
-      ['Keeps', limits.join(', ') || 'everything'],
+      ['Keeps', keeps(log.settings)],
       ['Last append', log.last_append_ms ? `${span(Date.now() - log.last_append_ms)} ago` : 'never'],
     ]),
     log.cursor_count > 0 && h('details', {class: 'cursors'},
@@ -128,29 +155,7 @@ async function load(range, earlier = []) {
 function showRecords() {
   $('follow').setAttribute('aria-pressed', open.following);
   $('tail').classList.toggle('keyless', !open.records.some(hasKey));
-  show($('records'), open.records.toReversed().map(record => h('tr', {'data-key': `${open.id} ${record.offset}`},
-    h('td', {}, String(record.offset)),
-    h('td', {title: record.timestamp}, clock(record.timestamp)),
-    h('td', {}, field(record, 'key', KEY_PREVIEW)),
-    h('td', {}, value(record)))));
-}
-
-function value(record) {
-  const preview = [
-    record.delete && h('span', {class: 'escape'}, 'deletes its key'),
-    field(record, 'value', record.value_base64 ? PREVIEW / 4 : PREVIEW),
-    record.headers && h('span', {class: 'tag'}, count(record.header_count, 'header')),
-  ];
-  return h('details', {},
-    h('summary', {}, h('span', {class: 'unseen'}, `Record ${record.offset}: `), preview),
-    facts([
-      ['Appended', record.timestamp],
-      record.time && ['Its own time', record.time],
-      record.ttl_ms && ['Time to live', span(record.ttl_ms)],
-      hasKey(record) && ['Key', field(record, 'key')],
-      ['Value', field(record, 'value')],
-      ...(record.headers ?? []).map(header => [['Header ', field(header, 'name')], field(header, 'value')]),
-    ]));
+  show($('records'), open.records.toReversed().map(record => recordRow(record, open.name, open.id)));
 }
 
 function pause() {

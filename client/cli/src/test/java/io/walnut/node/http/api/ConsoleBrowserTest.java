@@ -9,6 +9,9 @@ import com.google.common.hash.Hashing;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Header;
+import io.walnut.client.LogSettings;
+import io.walnut.client.OffsetSelector;
+import io.walnut.client.PartitionedLog;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.security.SecureCluster;
@@ -87,6 +90,16 @@ class ConsoleBrowserTest {
                             .toArray(Record[]::new));
             walnut.commitCursor("numbers", "mailer", 58);
             walnut.commitCursor("numbers", "billing", 100);
+            PartitionedLog orders = walnut.partitioned("orders");
+            orders.create(4, LogSettings.KEEP_ALL);
+
+            for (int i = 0; i < 120; i++) {
+                if (i == 90) {
+                    orders.commitCursor("packer", orders.offsets(OffsetSelector.END));
+                }
+                String value = "{\"what\":\"order " + i + "\",\"id\":12345678901234567890.10}";
+                orders.append(Record.of(("customer-" + i % 10).getBytes(UTF_8), value.getBytes(UTF_8)));
+            }
             walnut.createLog("awkward");
             walnut.append(
                     "awkward",
