@@ -25,6 +25,7 @@
         <include>deploy/helm/walnut/**</include>
         <include>client/src/main/proto/**</include>
         <include>client/examples/**</include>
+        <include>raft-node/src/main/resources/io/walnut/node/rest/openapi.yaml</include>
       </includes>
       <!-- What running the examples leaves behind. -->
       <excludes>
