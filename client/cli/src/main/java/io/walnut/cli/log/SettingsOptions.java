@@ -42,7 +42,7 @@ public final class SettingsOptions {
     Long maxBytes;
 
     @Option(
-            names = {"--idle-seal", "--seal-idle"},
+            names = {"--seal-idle", "--idle-seal"},
             paramLabel = "TIME",
             converter = AgeConverter.class,
             description = "Seal the log when nothing has been appended for this long: 30m, 1d; none to leave it open.")
