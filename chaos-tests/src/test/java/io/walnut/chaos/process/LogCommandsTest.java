@@ -217,17 +217,19 @@ class LogCommandsTest {
         assertThat(all).hasSize(5000).contains(json(walnut("get", "parts", "k4999")));
         assertThat(Set.copyOf(all.findValuesAsText("log"))).containsExactlyInAnyOrder("parts/0", "parts/1", "parts/2");
         assertThat(json(walnut("read", "parts", "--max", "3000"))).hasSize(3000);
-        walnut("append", "parts", lines(input), "--key-separator", "=", "--idempotency-key", "x")
-                .expect(2)
-                .says("3 partitions");
         for (boolean repeat : List.of(false, true)) {
+            assertThat(json(walnut("append", "parts", lines(input), "--key-separator", "=", "--idempotency-key", "all"))
+                            .get("duplicate")
+                            .asBoolean())
+                    .isEqualTo(repeat);
             assertThat(json(walnut("append", "parts", lines("v\n"), "--idempotency-key", "x"))
                             .get("duplicate")
                             .asBoolean())
                     .isEqualTo(repeat);
         }
-        walnut("log", "rm", "parts").expect(3);
+
         walnut("log", "rm", "parts", "--partitions").expect(0);
+        walnut("log", "rm", "parts").expect(3);
         assertThat(json(walnut("log", "ls", "parts"))).isEmpty();
     }
 }

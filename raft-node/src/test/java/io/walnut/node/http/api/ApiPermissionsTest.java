@@ -49,6 +49,12 @@ class ApiPermissionsTest {
             cursors                   401 403 403 200 200 403 200
             records?log=own/a         401 403 403 403 200 403 200
             records?log=theirs        401 403 403 403 403 403 200
+            topics                    401 403 403 200 200 403 200
+            topic?log=own/a           401 403 403 200 200 403 200
+            topic?log=theirs          401 403 403 403 403 403 200
+            groups                    401 403 403 200 200 403 200
+            search?log=own/a          401 403 403 403 200 403 200
+            search?log=theirs         401 403 403 403 403 403 200
             """.lines().toList();
 
     private static final Map<String, Path> IDENTITIES = new HashMap<>();
@@ -119,6 +125,8 @@ class ApiPermissionsTest {
     void logsThatACallerMayNotSeeAreNamedNowhere() {
         assertThat(get("client:reader", "logs", "").ok().findValuesAsText("name"))
                 .containsExactly("own/a", "own/b", "zoo");
+        assertThat(get("client:reader", "topics", "").ok().findValuesAsText("name"))
+                .containsExactly("own/a", "own/b", "zoo");
         assertThat(get("client:reader", "logs?contains=their&limit=1", "").body())
                 .isEqualToIgnoringNewLines("{\"logs\":[]}");
         assertThat(get("client:reader", "logs?after=own/a&limit=1", "")
@@ -143,6 +151,8 @@ class ApiPermissionsTest {
                 () -> get("admin:root", "cursors", "").ok().get("cursors").size() == 5);
 
         assertThat(get("client:reader", "cursors", "").ok().findValuesAsText("log"))
+                .containsExactlyInAnyOrder("own/a", "own/b", "zoo");
+        assertThat(get("client:reader", "groups", "").ok().findValuesAsText("topic"))
                 .containsExactlyInAnyOrder("own/a", "own/b", "zoo");
         assertThat(get("client:reader", "cursors?contains=OF-ZOO", "").ok().findValuesAsText("log"))
                 .containsExactly("zoo");
