@@ -104,8 +104,13 @@ class RestTailsTest {
             assertThat(++readers)
                     .as("readers of 6 MB each, of which at most five fit")
                     .isLessThanOrEqualTo(6);
-            reader = tail("large?from=1");
+            BufferedReader text = open("large?from=1");
+            reader = new RestCalls.Events(text);
             reader.next("start");
+            // The first record begins when this reader has its memory.
+            text.mark(1);
+            assertThat(text.read()).isPositive();
+            text.reset();
         } while (metric("walnut_rest_disconnects_total") == disconnects);
 
         for (int i = 1; i < records; i++) {
@@ -127,14 +132,18 @@ class RestTailsTest {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start);
     }
 
-    /** Uses HTTP/1.0, whose response has no chunks. */
     private RestCalls.Events tail(String target) throws IOException {
+        return new RestCalls.Events(open(target));
+    }
+
+    /** Uses HTTP/1.0, whose response has no chunks. */
+    private BufferedReader open(String target) throws IOException {
         Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
         sockets.add(socket);
         socket.setSoTimeout(90_000);
         socket.getOutputStream()
                 .write(("GET /v1/tail/" + target + " HTTP/1.0\r\nAccept: text/event-stream\r\n\r\n").getBytes(UTF_8));
-        return new RestCalls.Events(new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8), 1024));
+        return new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8), 1024);
     }
 
     /** The histogram follows a full collection, and ends with the total. */
