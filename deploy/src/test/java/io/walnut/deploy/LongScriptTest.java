@@ -30,7 +30,7 @@ class LongScriptTest {
         Files.writeString(root.resolve(".ci/tools"), """
                 install_jdk() { JAVA_HOME=none; }
                 install_tools() { PATH=$PWD:$PATH; }
-                npm() { :; }
+                install_slow_tools() { :; }
                 """);
         Files.writeString(root.resolve("mvn"), """
                 #!/bin/sh
