@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import io.walnut.node.raft.health.Leadership;
 import io.walnut.node.raft.health.MemberHealth;
 import io.walnut.node.raft.health.MemberWatch;
@@ -33,6 +34,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.statemachine.SnapshotInfo;
+import org.apache.ratis.util.LifeCycle;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,6 +43,7 @@ import org.jspecify.annotations.Nullable;
  * monitoring, and {@link #membershipChanges}, {@link #storage} and {@link #snapshots} for operators. Thread-safe.
  */
 public final class RaftGroupNode implements AutoCloseable {
+    private static final Duration CLOSE_TIME = Duration.ofSeconds(5);
     private final RaftOptions options;
     private final RaftServer server;
     private final RaftServer.Division division;
@@ -276,7 +279,16 @@ public final class RaftGroupNode implements AutoCloseable {
             timer.shutdownNow();
             try (var _ = indexThread) {
                 server.close();
+                awaitDivisionClosed();
             }
+        }
+    }
+
+    /** After a failure, Ratis closes the division in a thread of its own, which still writes files. The server does not wait for it. */
+    private void awaitDivisionClosed() {
+        long deadline = System.nanoTime() + CLOSE_TIME.toNanos();
+        while (division.getInfo().getLifeCycleState() == LifeCycle.State.CLOSING && System.nanoTime() - deadline < 0) {
+            Uninterruptibles.sleepUninterruptibly(Duration.ofMillis(5));
         }
     }
 }

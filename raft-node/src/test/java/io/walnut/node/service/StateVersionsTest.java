@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.apache.ratis.util.LifeCycle;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -56,6 +57,7 @@ class StateVersionsTest {
     }
 
     @Test
+    @SuppressWarnings("try")
     void aMemberStopsAtAnEntryOfALaterRelease() throws Exception {
         var failure = new CompletableFuture<Throwable>();
         try (RaftGroupNode member =
@@ -68,6 +70,8 @@ class StateVersionsTest {
             assertThat(failure.get(30, TimeUnit.SECONDS)).hasMessageContaining("needs a release later than");
             await("the member has stopped", () -> !member.division().getInfo().isAlive());
             assertThat(member.logs().describe("after")).isEmpty();
+            member.close();
+            assertThat(member.division().getInfo().getLifeCycleState()).isEqualTo(LifeCycle.State.CLOSED);
         }
     }
 }
