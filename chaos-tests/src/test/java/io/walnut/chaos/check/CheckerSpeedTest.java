@@ -11,6 +11,7 @@ import io.walnut.chaos.history.Operation.Mode;
 import io.walnut.chaos.history.Operation.Read;
 import io.walnut.chaos.history.Operation.Run;
 import java.util.List;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -18,9 +19,10 @@ import org.junit.jupiter.api.Timeout;
 /** How many operations a second one thread judges; prints it. A history is not kept: it is made as it is judged. */
 @Tag("slow")
 class CheckerSpeedTest {
-    private static final long OPERATIONS = Long.getLong("walnut.operations", 100_000_000);
+    private static final long OPERATIONS = Long.getLong("walnut.operations", 10_000_000);
     private static final int PROCESSES = 16;
     private static final int READ = 10;
+    private static final int FINAL_READ = 10_000;
     private static final String LOG = "log";
 
     @Test
@@ -29,7 +31,12 @@ class CheckerSpeedTest {
         HistoryChecker checker = new HistoryChecker();
         long start = System.nanoTime();
         long records = feed(checker, OPERATIONS - 1, -1);
-        checker.add(new Read(after(), Mode.FINAL, "n1", records, List.of(), Operation.UNKNOWN, records));
+        for (long from = 0; from < records; from += FINAL_READ) {
+            List<Run> runs = LongStream.range(from, Math.min(records, from + FINAL_READ))
+                    .mapToObj(offset -> new Run(offset, Ids.of((int) (offset % PROCESSES), offset / PROCESSES), 1))
+                    .toList();
+            checker.add(new Read(after(), Mode.FINAL, "n1", from, runs, Operation.UNKNOWN, records));
+        }
         HistoryVerdict verdict = checker.judge();
         double seconds = (System.nanoTime() - start) / 1e9;
         System.out.printf(
