@@ -10,8 +10,10 @@ import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.walnut.pem.Pem;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Base64;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
@@ -19,7 +21,7 @@ import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.slf4j.LoggerFactory;
 
-/** Adds the current access token to every call. No message quotes a token, not even a malformed one. */
+/** Adds the current access token, or a user's password, to every call. No message quotes a token, not even a malformed one. */
 final class AccessToken extends CallCredentials implements ClientInterceptor {
     private static final Metadata.Key<String> HEADER =
             Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
@@ -28,12 +30,23 @@ final class AccessToken extends CallCredentials implements ClientInterceptor {
 
     private static final String EXPECTED = "expected one line of 1 to 15000 ASCII characters without spaces";
 
+    private final String scheme;
     private final Supplier<String> source;
     private final Runnable onRecheck;
 
     AccessToken(Supplier<String> source, Runnable onRecheck) {
+        this("Bearer ", source, onRecheck);
+    }
+
+    private AccessToken(String scheme, Supplier<String> source, Runnable onRecheck) {
+        this.scheme = scheme;
         this.source = source;
         this.onRecheck = onRecheck;
+    }
+
+    static AccessToken ofUser(String user, String password) {
+        String pair = Base64.getEncoder().encodeToString((user + ":" + password).getBytes(StandardCharsets.UTF_8));
+        return new AccessToken("Basic ", () -> pair, () -> {});
     }
 
     static AccessToken in(Path file) {
@@ -91,7 +104,7 @@ final class AccessToken extends CallCredentials implements ClientInterceptor {
         }
         if (FORM.matcher(token).matches()) {
             Metadata headers = new Metadata();
-            headers.put(HEADER, "Bearer " + token);
+            headers.put(HEADER, scheme + token);
             call.apply(headers);
         } else {
             call.fail(Status.UNAUTHENTICATED.withCause(ClientErrors.unauthenticated(

@@ -1046,6 +1046,17 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
             return this;
         }
 
+        /** Logs in as a user that was created with {@code walnut user add} or with Kafka's tools, instead of with a token. Needs {@link #tls}. */
+        public Builder password(String user, String password) {
+            if (user.isEmpty() || user.contains(":")) {
+                throw new IllegalArgumentException(
+                        "the name of the user is empty or has a colon; expected one that 'walnut user ls' lists");
+            }
+            Objects.requireNonNull(password, "password");
+            token = () -> AccessToken.ofUser(user, password);
+            return this;
+        }
+
         /** Adds a gRPC interceptor, as for tracing. It sees every attempt, after those added before it. */
         public Builder interceptor(ClientInterceptor interceptor) {
             interceptors.add(Objects.requireNonNull(interceptor, "interceptor"));

@@ -166,6 +166,7 @@ public final class Node implements AutoCloseable {
             NodeService service = opened.add(new NodeService(
                     logs.replica(), logs.leader(), logs::compact, cluster::unfilteredStatus, config, metrics));
             access.useTopics(service.catalog().names());
+            access.useStored(logs.replica()::access);
             // A client of its own, so that backups share no connections or retry budget with readers.
             ObjectStore packsForBackups = embedded || config.tierStore().isEmpty()
                     ? null
@@ -315,7 +316,8 @@ public final class Node implements AutoCloseable {
                 .withPlacement(new Placement(config.machine(), config.zone()))
                 .withListenPort(config.ports().peer())
                 .withElectionTimeout(config.electionTimeout())
-                .withMaxEntryBytes(config.limits().entryBytes() + ENTRY_OVERHEAD_BYTES)
+                .withMaxEntryBytes(
+                        Math.max(config.limits().entryBytes(), config.largestBatchBytes()) + ENTRY_OVERHEAD_BYTES)
                 // Twice the limit of the batcher. The rest is for commands that create or change logs, which are small.
                 .withMaxPendingBytes(2 * config.limits().inFlightBytes())
                 .withSegmentBytes(config.segmentBytes())

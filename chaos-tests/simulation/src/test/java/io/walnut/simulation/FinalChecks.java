@@ -39,6 +39,11 @@ final class FinalChecks {
                     live::toString);
         }
         for (SimulatedNode node : scene.group.nodes) {
+            var access = node.running().orElseThrow().logs().replica().access().startingWith("");
+            check(
+                    access.equals(scene.model.accessAt(scene.model.index())),
+                    "every member has the users and ACLs",
+                    () -> node.id + " " + access);
             check(
                     node.alarms.equals(SimulatedNode.ArchiveAlarms.NONE),
                     "an alarm ends with its cause",
@@ -52,7 +57,8 @@ final class FinalChecks {
                     node.running().orElseThrow().member().logs().pages().index();
             node.takeSnapshot();
             check(
-                    state.heapUsage().bytes() <= (state.size() - state.namedLogs()) * EMPTY_LOG_BYTES,
+                    state.heapUsage().bytes() - state.access().heapBytes()
+                            <= (state.size() - state.namedLogs()) * EMPTY_LOG_BYTES,
                     "the heap ends empty",
                     () -> node.id + " " + state.heapUsage());
             check(

@@ -1,5 +1,7 @@
 package io.walnut.cli;
 
+import io.walnut.cli.access.AclCommand;
+import io.walnut.cli.access.UserCommand;
 import io.walnut.cli.alarm.AlarmCommand;
 import io.walnut.cli.append.AppendCommand;
 import io.walnut.cli.backup.BackupCommand;
@@ -143,6 +145,8 @@ public final class WalnutCli {
         commands.put("trim", () -> new TrimCommand(terminal));
         commands.put("cursor", () -> CursorCommand.withSubcommands(terminal));
         commands.put("group", () -> GroupCommand.withSubcommands(terminal));
+        commands.put("user", () -> UserCommand.withSubcommands(terminal));
+        commands.put("acl", () -> AclCommand.withSubcommands(terminal));
         commands.put("cluster", () -> ClusterCommand.withSubcommands(terminal));
         commands.put("explain", () -> ExplainCommand.withSubcommands(terminal));
         commands.put("context", () -> ContextCommand.withSubcommands(terminal));

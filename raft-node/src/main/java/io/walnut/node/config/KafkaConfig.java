@@ -25,7 +25,8 @@ public record KafkaConfig(
         Optional<HostPort> externalAddress,
         boolean autoCreate,
         int partitions,
-        String rack) {
+        String rack,
+        boolean acceptsTls12) {
     private static final Set<String> WILDCARDS = Set.of("0.0.0.0", "[::]");
 
     public boolean enabled() {
@@ -56,7 +57,8 @@ public record KafkaConfig(
                 external,
                 NodeConfig.get(values, Settings.KAFKA_AUTO_CREATE),
                 NodeConfig.get(values, Settings.KAFKA_PARTITIONS),
-                NodeConfig.get(values, Settings.KAFKA_RACK));
+                NodeConfig.get(values, Settings.KAFKA_RACK),
+                NodeConfig.get(values, Settings.KAFKA_MIN_TLS).equals("1.2"));
     }
 
     private static Optional<HostPort> address(Map<String, Found> values, Setting<Optional<String>> setting, int port)
@@ -73,6 +75,13 @@ public record KafkaConfig(
             throw new IllegalArgumentException("expected a host that clients can connect to");
         }
         return Optional.of(text);
+    }
+
+    static String checkTlsVersion(String text) {
+        if (!Set.of("1.2", "1.3").contains(text.strip())) {
+            throw new IllegalArgumentException("expected 1.2 or 1.3");
+        }
+        return text.strip();
     }
 
     void requireDistinctPorts(NodeConfig.Ports others) throws ConfigException {

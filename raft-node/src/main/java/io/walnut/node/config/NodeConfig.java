@@ -194,6 +194,14 @@ public record NodeConfig(
         return config;
     }
 
+    /**
+     * Returns the largest batch that this node can store, up to which a topic may raise its {@code max.message.bytes}. No reader accepts more
+     * than 16 MiB.
+     */
+    public int largestBatchBytes() {
+        return Math.clamp(Math.min(segmentBytes / 2, limits.inFlightBytes()), limits.batchBytes(), 16 << 20);
+    }
+
     private static int peerPort(Map<String, Found> values, String nodeId, List<PeerConfig> peers)
             throws ConfigException {
         if (!values.containsKey(Settings.PEER_PORT.key())) {

@@ -106,6 +106,12 @@ final class Settings {
             "none",
             text -> text.equals("none") ? "" : id(text),
             "rack or zone of this node, so that Kafka consumers can read from a node near them");
+    static final Setting<String> KAFKA_MIN_TLS = new Setting<>(
+            "kafka.min-tls-version",
+            "1.3",
+            KafkaConfig::checkTlsVersion,
+            "oldest version of TLS that the Kafka ports accept: 1.2 or 1.3");
+
     static final Setting<Long> SEGMENT_SIZE =
             new Setting<>("wal.segment-size", "64MiB", bytes(16 * MIB, GIB), "size of a segment file");
     static final Setting<Integer> OPEN_SEGMENTS = new Setting<>(
@@ -386,6 +392,7 @@ final class Settings {
             KAFKA_AUTO_CREATE,
             KAFKA_PARTITIONS,
             KAFKA_RACK,
+            KAFKA_MIN_TLS,
             SEGMENT_SIZE,
             OPEN_SEGMENTS,
             ERASE_WITHIN,
@@ -456,6 +463,7 @@ final class Settings {
             "WALNUT_CLIENT_TLS_KEY",
             "WALNUT_ACCESS_TOKEN",
             "WALNUT_ACCESS_TOKEN_FILE",
+            "WALNUT_LOGIN_FILE",
             "WALNUT_PROGRAM",
             "WALNUT_BUILD_PORT",
             "WALNUT_WAL_BACKEND",

@@ -3,6 +3,7 @@ package io.walnut.node.grpc;
 import io.grpc.MethodDescriptor;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.reflection.v1.ServerReflectionGrpc;
+import io.walnut.protocol.v1.AccessServiceGrpc;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.GroupServiceGrpc;
 import io.walnut.protocol.v1.LogServiceGrpc;
@@ -24,6 +25,7 @@ enum CallRule {
             case LogServiceGrpc.SERVICE_NAME,
                     TopicServiceGrpc.SERVICE_NAME,
                     GroupServiceGrpc.SERVICE_NAME,
+                    AccessServiceGrpc.SERVICE_NAME,
                     ClusterServiceGrpc.SERVICE_NAME -> SERVICE_LAYER;
             case ServerReflectionGrpc.SERVICE_NAME -> STATUS;
             case HealthGrpc.SERVICE_NAME -> OPEN;

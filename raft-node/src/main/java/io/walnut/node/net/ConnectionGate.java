@@ -55,12 +55,17 @@ public final class ConnectionGate implements AutoCloseable {
      * @param limit the maximum number of admitted connections
      */
     public ConnectionGate(AccessControl access, String port, String protocol, int limit) {
+        this(access, port, protocol, limit, false);
+    }
+
+    /** Creates a gate that may accept TLS 1.2 as well as 1.3. */
+    public ConnectionGate(AccessControl access, String port, String protocol, int limit, boolean acceptsTls12) {
         this.access = access;
         this.what = "a connection (" + port + " port)";
         this.limit = limit;
         this.handshakes = HandshakeQueue.forPort(port);
         this.admitted = new FairEvictionSet<>(limit);
-        this.tls = access.usesTls() ? new TlsContexts(access, protocol) : null;
+        this.tls = access.usesTls() ? new TlsContexts(access, protocol, acceptsTls12) : null;
         access.afterEachPoll(() -> open.forEach(GatedConnection::recheckCredentials));
     }
 

@@ -139,7 +139,9 @@ public final class GatedConnection {
         } else if (closeAt == null) { // its calls are refused already, and the next one may bring a new token
             closeAt = gate.access.now().plus(ConnectionGate.AUTHENTICATION_TIME);
         } else if (gate.access.now().isAfter(closeAt)) {
-            closeRevoked(latest.who(), "its access token is no longer valid, or it has lost all permissions");
+            closeRevoked(
+                    latest.who(),
+                    "its access token is no longer valid, its user is deleted or revoked, or it has lost all permissions");
         }
     }
 

@@ -7,11 +7,14 @@ import io.walnut.node.config.SecurityConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.reload.Reloading;
+import io.walnut.wal.logs.AccessTable;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.Base64;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -33,12 +36,14 @@ public final class AccessControl implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AccessControl.class);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
     private static final String BEARER = "Bearer ";
+    private static final String BASIC = "Basic ";
 
     final InstantSource clock;
     private final String nodeId;
     private volatile Supplier<List<String>> members;
     private volatile Predicate<String> joining = _ -> false;
     volatile TopicView topics = TopicView.NONE;
+    final StoredAccess stored = new StoredAccess();
     private final @Nullable Reloading<Certificates> certificates;
     private final @Nullable Reloading<AccessRules> rules;
     private final AccessCopies copies;
@@ -115,7 +120,9 @@ public final class AccessControl implements AutoCloseable {
                     .schedule(access.timer, Duration.ZERO, POLL_INTERVAL);
         }
         if (certificates != null && rules == null) {
-            LOG.info("node={}: access.file is not set, so every client of the CA may do everything here", id);
+            LOG.info(
+                    "node={}: access.file is not set, so every client of the CA may do everything here, unless the cluster has ACLs",
+                    id);
         }
         if (security.exposed()) {
             LOG.warn(
@@ -273,10 +280,23 @@ public final class AccessControl implements AutoCloseable {
         return rules == null ? AccessRules.EMPTY : rules.get();
     }
 
+    /** ACLs stay in force if the access file is taken away. */
     boolean allowsEverything(Principal who) {
         return !usesTls()
                 || who.role() == Principal.Role.ADMIN
-                || (rules == null && who.role() == Principal.Role.CLIENT && !who.equals(Principal.ANYONE));
+                || (rules == null
+                        && who.role() == Principal.Role.CLIENT
+                        && !who.equals(Principal.ANYONE)
+                        && !stored.hasAcls());
+    }
+
+    public boolean hasAccessFile() {
+        return rules != null;
+    }
+
+    /** Returns whether a client may do only what a rule allows. */
+    public boolean checksPermissions() {
+        return usesTls() && (rules != null || stored.hasAcls());
     }
 
     /** A certificate that the other end of a connection has shown, and whose key it has. */
@@ -325,11 +345,49 @@ public final class AccessControl implements AutoCloseable {
         if (authorization == null || !usesTls()) {
             return new Caller(this, certified, null);
         }
+        if (authorization.regionMatches(true, 0, BASIC, 0, BASIC.length())) {
+            return identifyBasic(authorization.substring(BASIC.length()).strip());
+        }
         if (!authorization.regionMatches(true, 0, BEARER, 0, BEARER.length())) {
-            throw new AccessRefusedException("the authorization header has another scheme; expected 'Bearer TOKEN'");
+            throw new AccessRefusedException(
+                    "the authorization header has another scheme; expected 'Bearer TOKEN' or 'Basic' with a user and a password");
         }
         return new Caller(
                 this, certified, authorization.substring(BEARER.length()).strip());
+    }
+
+    private Caller identifyBasic(String encoded) throws AccessRefusedException {
+        String[] pair;
+        try {
+            pair = new String(Base64.getDecoder().decode(encoded), StandardCharsets.UTF_8).split(":", 2);
+        } catch (IllegalArgumentException e) {
+            pair = new String[0];
+        }
+        if (pair.length != 2) {
+            throw new AccessRefusedException(
+                    "the authorization header is malformed; expected 'Basic' and USER:PASSWORD in Base64");
+        }
+        return identifyUser(pair[0], pair[1]);
+    }
+
+    /** Returns the user that has sent its password. */
+    public Caller identifyUser(String user, String password) throws AccessRefusedException {
+        return identifyUser(stored.check(user, password));
+    }
+
+    /** Returns the user of a password. The protocol must have proved that the other end knows it. */
+    public Caller identifyUser(StoredPassword proved) throws AccessRefusedException {
+        return new Caller(this, proved);
+    }
+
+    /** Returns the passwords of a user, as this node has applied them. */
+    public List<StoredPassword> passwordsOf(String user) {
+        return stored.passwordsOf(user);
+    }
+
+    /** Returns the refusal for an unknown user, which is the same as for a wrong password. */
+    public static AccessRefusedException wrongPassword(String user) {
+        return StoredAccess.wrongPassword(user);
     }
 
     /**
@@ -345,6 +403,11 @@ public final class AccessControl implements AutoCloseable {
     /** From now on, a permission on a topic covers its partitions. */
     public void useTopics(TopicView view) {
         topics = view;
+    }
+
+    /** From now on, the users and ACLs of the cluster count. A snapshot may replace the table. */
+    public void useStored(Supplier<AccessTable> table) {
+        stored.use(table);
     }
 
     /** Throws unless the owner of a certificate is the member with this id. */

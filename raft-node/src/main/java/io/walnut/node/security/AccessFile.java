@@ -164,7 +164,8 @@ public final class AccessFile {
 
     private void grant(Entry entry) throws ConfigException {
         Set<Permission> permissions = EnumSet.noneOf(Permission.class);
-        Set<Permission> grantable = EnumSet.complementOf(EnumSet.of(Permission.ADMIN));
+        Set<Permission> grantable = EnumSet.allOf(Permission.class);
+        grantable.removeIf(permission -> permission == Permission.ADMIN || permission.inFile() != permission);
         for (Found granted : entry.all("verbs")) {
             permissions.add(grantable.stream()
                     .filter(permission -> permission.name().equalsIgnoreCase(granted.text()))
@@ -197,7 +198,9 @@ public final class AccessFile {
         String text = logs.text();
         Scope scope =
                 text.endsWith("*") ? new Scope(text.substring(0, text.length() - 1), true) : new Scope(text, false);
-        if (LogName.problem(scope.isPrefix() ? scope.name() + "x" : text).isPresent()) {
+        boolean anyCharacters = text.startsWith(Scope.GROUPS) || text.startsWith(Scope.TRANSACTIONAL_IDS);
+        if (!anyCharacters
+                && LogName.problem(scope.isPrefix() ? scope.name() + "x" : text).isPresent()) {
             throw found(logs, "the name of a log, or a prefix that ends with *, such as orders/*");
         }
         return scope;

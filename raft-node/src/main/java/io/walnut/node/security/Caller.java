@@ -12,6 +12,7 @@ public final class Caller {
     private final AccessControl access;
     private final Principal who;
     private final @Nullable String token;
+    private final @Nullable StoredPassword password;
     private final long untilMs;
     /** The version of the rules that last accepted the token. */
     private volatile Object checkedWith;
@@ -19,6 +20,7 @@ public final class Caller {
     Caller(AccessControl access, Principal certified, @Nullable String token) throws AccessRefusedException {
         this.access = access;
         this.token = token;
+        this.password = null;
         AccessRules rules = access.rules();
         this.checkedWith = rules.version();
         AccessRules.Bearer bearer = token == null
@@ -26,6 +28,16 @@ public final class Caller {
                 : rules.bearerOf(token, access.clock.instant());
         this.who = bearer.who();
         this.untilMs = bearer.untilMs();
+    }
+
+    Caller(AccessControl access, StoredPassword password) throws AccessRefusedException {
+        this.access = access;
+        this.token = null;
+        this.password = password;
+        this.who = new Principal(Principal.Role.CLIENT, password.user);
+        this.untilMs = Long.MAX_VALUE;
+        this.checkedWith = access.rules().version();
+        access.rules().requireNotRevoked(who);
     }
 
     /** Returns a caller inside the node's process. It may do everything, and the audit log does not record its changes. */
@@ -42,6 +54,11 @@ public final class Caller {
         return access.audit();
     }
 
+    /** Returns what has authenticated this caller. */
+    public AccessControl access() {
+        return access;
+    }
+
     public Principal who() {
         return who;
     }
@@ -53,10 +70,13 @@ public final class Caller {
                 : Optional.of(Duration.ofMillis(untilMs - access.clock.millis()));
     }
 
-    /** Whether the call's token has expired or was withdrawn since it began. With certificates, the connection is closed instead. */
+    /** Whether the call's token or user has expired or was withdrawn since it began. With certificates, the connection is closed instead. */
     @SuppressWarnings("ReferenceEquality") // each reload makes a new object
     public boolean hasLapsed() {
         AccessRules rules = access.rules();
+        if (password != null) {
+            return rules.revoked().contains(who) || !access.stored.stillHas(password);
+        }
         Object version = rules.version();
         if (token == null || (version == checkedWith && access.clock.millis() <= untilMs)) {
             return false;
@@ -74,13 +94,32 @@ public final class Caller {
 
     /** The log is ignored for permissions that are not about one. */
     public boolean may(Permission permission, String log) {
-        if (permission == Permission.ADMIN) {
-            return access.allowsEverything(who) && (who.role() == Principal.Role.ADMIN || who.equals(Principal.ANYONE));
+        if (access.allowsEverything(who)) {
+            return permission.inFile() != Permission.ADMIN
+                    || who.role() == Principal.Role.ADMIN
+                    || who.equals(Principal.ANYONE);
         }
-        return access.allowsEverything(who)
-                || (who.role() == Principal.Role.PEER && permission == Permission.STATUS)
-                || access.rules().allows(who, permission, log)
-                || (permission.isOnLogs() && mayThroughTopic(permission, log));
+        if (permission == Permission.STATUS) {
+            return who.role() == Principal.Role.PEER || access.rules().allows(who, permission, log) || isStoredClient();
+        }
+        return switch (verdict(permission, log)) {
+            case ALLOWED -> true;
+            case DENIED -> false;
+            case NONE ->
+                access.rules().allows(who, permission.inFile(), log)
+                        || (permission.inFile().isOnLogs() && mayThroughTopic(permission.inFile(), log));
+        };
+    }
+
+    private ClientAcls.Verdict verdict(Permission permission, String log) {
+        return access.stored.aclsOf(who).decide(permission, log, access.topics);
+    }
+
+    /** As in Kafka, a user can connect before it has any ACL. */
+    private boolean isStoredClient() {
+        return who.role() == Principal.Role.CLIENT
+                && (access.stored.aclsOf(who).allowsAnything()
+                        || !access.stored.passwordsOf(who.name()).isEmpty());
     }
 
     /** A rule for partition 0 lets a caller use the topic's name. The operation then checks each partition that it touches. */
@@ -97,12 +136,13 @@ public final class Caller {
 
     /** Returns whether the caller may deliver web hooks, and do nothing that a caller without credentials may not. */
     public boolean isWebHookSender() {
-        return !access.allowsEverything(who) && access.rules().allowsOnlyWebHooks(who);
+        return !access.allowsEverything(who) && access.rules().allowsOnlyWebHooks(who) && !isStoredClient();
     }
 
     public boolean seesSomeLog() {
         return access.allowsEverything(who)
-                || access.rules().visibleTo(who).findAny().isPresent();
+                || access.rules().visibleTo(who).findAny().isPresent()
+                || isStoredClient();
     }
 
     public void require(Permission permission, String log) throws AccessRefusedException {
@@ -120,11 +160,24 @@ public final class Caller {
     private AccessRefusedException lacks(Permission permission, String log) {
         if (who.equals(Principal.ANYONE)) {
             return new AccessRefusedException(
-                    "found neither a client certificate nor an access token, expected one of them");
+                    "found neither a client certificate nor an access token, expected one of them or a password");
         }
-        if (permission == Permission.ADMIN) {
+        if (verdict(permission, log) == ClientAcls.Verdict.DENIED) {
             return new AccessRefusedException(
-                    who, who + " lacks the role admin; use the certificate or token of an admin");
+                    who,
+                    "an ACL denies " + who + " the permission '" + permission.inFile() + "'"
+                            + (log.isEmpty() ? "" : " on " + AccessRefusedException.quoted(log))
+                            + "; 'walnut acl ls' lists the ACLs");
+        }
+        String orAcl = ClientAcls.arguments(permission, log, access.topics)
+                .map(arguments ->
+                        " 'walnut acl add " + (who.name().contains("|") ? "USER" : who.name()) + " " + arguments + "'")
+                .orElse("");
+        if (permission.inFile() == Permission.ADMIN) {
+            return new AccessRefusedException(
+                    who,
+                    who + " lacks the role admin; use the certificate or token of an admin"
+                            + (orAcl.isEmpty() ? "" : ", or have an operator run" + orAcl));
         }
         if (who.role() == Principal.Role.PEER) {
             return new AccessRefusedException(who, who + " is a node; use the certificate of a client or an admin");
@@ -135,19 +188,21 @@ public final class Caller {
                         + switch (permission) {
                             case STATUS -> " has no permission on any log";
                             case DESCRIBE -> " has no permission";
-                            default -> " lacks the permission '" + permission + "'";
+                            default -> " lacks the permission '" + permission.inFile() + "'";
                         }
                         + (permission.isOnLogs() ? " on log " + AccessRefusedException.quoted(log) : "")
-                        + "; an operator grants permissions in the access file");
+                        + "; an operator grants permissions in the access file or with"
+                        + (orAcl.isEmpty() ? " 'walnut acl add'" : orAcl));
     }
 
-    /** Returns the logs below a prefix that this caller may see, in the order of their names. */
+    /** Returns where below a prefix this caller may see logs, in the order of names. An ACL may still deny single ones: ask {@link #may}. */
     public List<Scope> visible(String prefix) {
         return Scope.below(
                 prefix,
                 access.allowsEverything(who)
                         ? Stream.of(Scope.ALL)
-                        : access.rules().visibleTo(who).flatMap(this::withPartitions));
+                        : Stream.concat(access.rules().visibleTo(who), access.stored.aclsOf(who).visible().stream())
+                                .flatMap(this::withPartitions));
     }
 
     private Stream<Scope> withPartitions(Scope scope) {

@@ -21,10 +21,30 @@ public enum Permission {
     /** See that a log exists, with its offsets, settings and cursors. Comes with every other permission on that log. */
     DESCRIBE,
     /** See the members and the leader. Comes with every permission on any log. */
-    STATUS;
+    STATUS,
+
+    // Only ACLs tell these from the permissions above.
+
+    /** Delete a Kafka group or its offsets. */
+    DELETE_GROUP,
+    /** Change the settings of Kafka's brokers, or of a group. */
+    CONFIGURE,
+    /** List users, ACLs and the sizes of all partitions. */
+    INSPECT,
+    /** Change users and ACLs. */
+    MANAGE_ACCESS;
+
+    /** Returns the permission of the access file that includes this one. */
+    Permission inFile() {
+        return switch (this) {
+            case DELETE_GROUP -> CONSUME;
+            case CONFIGURE, INSPECT, MANAGE_ACCESS -> ADMIN;
+            default -> this;
+        };
+    }
 
     boolean isOnLogs() {
-        return this != METRICS && this != ADMIN && this != STATUS;
+        return this != METRICS && this != ADMIN && this != STATUS && this != INSPECT && this != MANAGE_ACCESS;
     }
 
     @Override

@@ -7,6 +7,15 @@ import java.util.stream.Stream;
 
 /** One log, or all logs whose names begin with a prefix. */
 public record Scope(String name, boolean isPrefix) {
+    /** The logs below this prefix hold the state of the Kafka port. */
+    public static final String INTERNAL = "_kafka/";
+
+    /** With this prefix, the name of a Kafka group is checked like that of a log. */
+    public static final String GROUPS = INTERNAL + "groups/";
+
+    /** With this prefix, a transactional id is checked like the name of a log. */
+    public static final String TRANSACTIONAL_IDS = INTERNAL + "transactions/";
+
     static final Scope ALL = new Scope("", true);
 
     public boolean contains(String log) {

@@ -21,19 +21,31 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.X509ExtendedTrustManager;
 
-/** Makes TLS 1.3 handlers with the node's current certificate. Thread-safe. */
+/** Makes TLS handlers with the node's current certificate. Thread-safe. */
 public final class TlsContexts {
     /** A handshake takes two round trips; the rest is for engines that report its end late. */
     private static final int MAX_ROUND_TRIPS = 8;
 
+    /** Those of TLS 1.2 have forward secrecy and authenticated encryption, as all of TLS 1.3 do. */
+    private static final List<String> CIPHERS_FROM_1_2 = List.of(
+            "TLS_AES_128_GCM_SHA256",
+            "TLS_AES_256_GCM_SHA384",
+            "TLS_CHACHA20_POLY1305_SHA256",
+            "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
+            "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384",
+            "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+            "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384");
+
     private final AccessControl access;
     private final String protocol;
+    private final boolean acceptsTls12;
     private Built built;
 
     private record Built(Certificates from, SslContext server, SslContext client) {}
 
     /** @param protocol the name of the port's protocol in the handshake (ALPN) */
-    public TlsContexts(AccessControl access, String protocol) {
+    public TlsContexts(AccessControl access, String protocol, boolean acceptsTls12) {
+        this.acceptsTls12 = acceptsTls12;
         this.access = access;
         this.protocol = protocol;
         this.built = build(access.certificates());
@@ -56,7 +68,10 @@ public final class TlsContexts {
 
     private Built build(Certificates own) {
         try {
-            return new Built(own, serverContext(own, protocol), clientContext(own, protocol, new JudgedAfterwards()));
+            return new Built(
+                    own,
+                    serverContext(own, protocol, acceptsTls12),
+                    clientContext(own, protocol, new JudgedAfterwards()));
         } catch (SSLException e) {
             throw new UncheckedIOException("cannot set up TLS: " + e.getMessage(), e);
         }
@@ -71,7 +86,7 @@ public final class TlsContexts {
     static void tryHandshake(Certificates own, TrustManager trust) throws SSLException {
         List<Object> nativeResources = new ArrayList<>();
         try {
-            SslContext server = serverContext(own, "h2");
+            SslContext server = serverContext(own, "h2", false);
             nativeResources.add(server);
             SslContext client = clientContext(own, "h2", trust);
             nativeResources.add(client);
@@ -116,22 +131,26 @@ public final class TlsContexts {
         return engine.getHandshakeStatus() == HandshakeStatus.NOT_HANDSHAKING;
     }
 
-    private static SslContext serverContext(Certificates own, String protocol) throws SSLException {
-        return context(
-                SslContextBuilder.forServer(own.key(), own.chain()).clientAuth(ClientAuth.OPTIONAL),
-                protocol,
-                new JudgedAfterwards());
+    private static SslContext serverContext(Certificates own, String protocol, boolean acceptsTls12)
+            throws SSLException {
+        SslContextBuilder builder = SslContextBuilder.forServer(own.key(), own.chain())
+                .clientAuth(ClientAuth.OPTIONAL)
+                .protocols("TLSv1.3");
+        if (acceptsTls12) {
+            builder.protocols("TLSv1.3", "TLSv1.2").ciphers(CIPHERS_FROM_1_2);
+        }
+        return context(builder, protocol, new JudgedAfterwards());
     }
 
     private static SslContext clientContext(Certificates own, String protocol, TrustManager trust) throws SSLException {
-        return context(SslContextBuilder.forClient().keyManager(own.key(), own.chain()), protocol, trust);
+        return context(
+                SslContextBuilder.forClient().keyManager(own.key(), own.chain()).protocols("TLSv1.3"), protocol, trust);
     }
 
     private static SslContext context(SslContextBuilder builder, String protocol, TrustManager trust)
             throws SSLException {
         Musl.avoidBoringSsl();
-        return builder.protocols("TLSv1.3")
-                .applicationProtocolConfig(new ApplicationProtocolConfig(
+        return builder.applicationProtocolConfig(new ApplicationProtocolConfig(
                         ApplicationProtocolConfig.Protocol.ALPN,
                         ApplicationProtocolConfig.SelectorFailureBehavior.NO_ADVERTISE,
                         ApplicationProtocolConfig.SelectedListenerFailureBehavior.ACCEPT,

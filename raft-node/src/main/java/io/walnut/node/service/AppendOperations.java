@@ -53,6 +53,7 @@ public final class AppendOperations {
     private final Quotas quotas;
     final KeyLookups keys;
     private final NodeConfig.Limits limits;
+    private final int largestBatchBytes;
     private final long timeoutNanos;
     private final NodeMetrics metrics;
     private volatile long nextUpgradeNanos;
@@ -74,6 +75,7 @@ public final class AppendOperations {
         this.quotas = quotas;
         this.keys = new KeyLookups(replica, leader, wait, config.limits().batchBytes());
         this.limits = config.limits();
+        this.largestBatchBytes = config.largestBatchBytes();
         this.timeoutNanos = config.append().timeout().toNanos();
         this.metrics = metrics;
     }
@@ -329,8 +331,12 @@ public final class AppendOperations {
         LogPolicy policy = use.policy();
         NewBatch.Transcoder transcoder = batch.transcoder();
         Checked checked = transcoder == null
-                ? check(new PlainBatch(batch.records(), batch.crc32c()), batch.count(), policy)
-                : check(batch, transcoder.open(policy, limits.batchBytes()), policy);
+                ? check(
+                        new PlainBatch(batch.records(), batch.crc32c()),
+                        batch.count(),
+                        new BatchCheck(limits, policy),
+                        policy)
+                : check(batch, transcoder, policy);
         NewBatch.Stamp producer = batch.producer();
         if (producer != null) {
             ArgumentChecks.checkOffset(producer.beganAt().orElse(0));
@@ -397,21 +403,25 @@ public final class AppendOperations {
             RecordTimes times,
             @Nullable ByteBuffer plain) {}
 
-    private Checked check(PlainBatch batch, int count, LogPolicy policy) throws ServiceException {
-        RecordTimes times = new BatchCheck(limits, policy).check(batch.records(), count, batch.crc32c());
+    private static Checked check(PlainBatch batch, int count, BatchCheck check, LogPolicy policy)
+            throws ServiceException {
+        RecordTimes times = check.check(batch.records(), count, batch.crc32c());
         ByteBuffer stored = BatchCompression.compress(batch.records().asReadOnlyBuffer(), policy.codec());
         return new Checked(stored, batch.crc32c(), times, batch.records());
     }
 
-    private Checked check(NewBatch batch, NewBatch.KafkaRecords kafka, LogPolicy policy) throws ServiceException {
-        NewBatch.Summary summary =
-                policy.codec() == 0 && batch.sizeBytes() <= limits.batchBytes() ? kafka.inspect() : null;
+    /** The Kafka port has compared the batch with the limit of its topic, which takes the place of the configured ones. */
+    private Checked check(NewBatch batch, NewBatch.Transcoder transcoder, LogPolicy policy) throws ServiceException {
+        int maxBytes = replica.stateVersion() >= StateVersion.LARGE_BATCHES ? largestBatchBytes : limits.batchBytes();
+        NewBatch.KafkaRecords kafka = transcoder.open(policy, maxBytes);
+        var check = new BatchCheck(maxBytes, policy);
+        NewBatch.Summary summary = policy.codec() == 0 && batch.sizeBytes() <= maxBytes ? kafka.inspect() : null;
         if (summary == null || !canStoreKafkaBatches(summary.compressed())) {
-            return check(kafka.transcode(), batch.count(), policy);
+            return check(kafka.transcode(), batch.count(), check, policy);
         }
         // The keys of a compacted log are fingerprinted, and near a limit only the translation decides.
-        ByteBuffer plain = policy.compactByKey() || !new BatchCheck(limits, policy).isWithinLimits(summary)
-                ? check(kafka.transcode(), batch.count(), policy).plain
+        ByteBuffer plain = policy.compactByKey() || !check.isWithinLimits(summary)
+                ? check(kafka.transcode(), batch.count(), check, policy).plain
                 : null;
         return new Checked(BatchCompression.markKafkaBatch(batch.records()), summary.crc32c(), summary.times(), plain);
     }

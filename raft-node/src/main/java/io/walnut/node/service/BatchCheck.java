@@ -36,14 +36,27 @@ final class BatchCheck {
     private final int maxRecordBytes;
     private final LogPolicy policy;
 
+    /** Whether the limits are those of the configuration, which an operator can raise. */
+    private final boolean configured;
+
     // The times of the current batch.
     private long highestMs;
     private boolean usesAppendTime;
 
     BatchCheck(NodeConfig.Limits limits, LogPolicy policy) {
+        this(limits.batchBytes(), limits.recordBytes(), policy, true);
+    }
+
+    /** For a batch that has passed the limit of its topic, or was stored before. A single record may fill it. */
+    BatchCheck(int largestBytes, LogPolicy policy) {
+        this(largestBytes, largestBytes, policy, false);
+    }
+
+    private BatchCheck(int maxBatchBytes, int maxRecordBytes, LogPolicy policy, boolean configured) {
+        this.maxBatchBytes = maxBatchBytes;
+        this.maxRecordBytes = maxRecordBytes;
         this.policy = policy;
-        this.maxBatchBytes = limits.batchBytes();
-        this.maxRecordBytes = limits.recordBytes();
+        this.configured = configured;
     }
 
     /** Returns the times of the records, for the index. */
@@ -62,7 +75,9 @@ final class BatchCheck {
                     Code.RECORD_TOO_LARGE,
                     "the batch has " + bytes.remaining() + " encoded bytes; the limit of this cluster is "
                             + maxBatchBytes
-                            + " (limits.batch-size): send smaller batches, or raise the limit on all nodes");
+                            + (configured
+                                    ? " (limits.batch-size): send smaller batches, or raise the limit on all nodes"
+                                    : ": send smaller batches"));
         }
         int crc = crc32c(bytes);
         if (crc != sentCrc) {
@@ -178,7 +193,10 @@ final class BatchCheck {
             throw tooLarge(
                     ordinal,
                     size + " bytes; the limit of this cluster is " + maxRecordBytes
-                            + " (limits.record-size): split it, or raise the limit on all nodes" + counted);
+                            + (configured
+                                    ? " (limits.record-size): split it, or raise the limit on all nodes"
+                                    : ": split it")
+                            + counted);
         }
         if (policy.maxRecordBytes() > 0 && size > policy.maxRecordBytes()) {
             throw tooLarge(

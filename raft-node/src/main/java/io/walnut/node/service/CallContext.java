@@ -31,7 +31,13 @@ public final class CallContext {
     private final Source source;
     private final OptionalLong deadlineNanos;
     private final Supplier<String> request;
-    private final boolean webHook;
+    private final Mode mode;
+
+    private enum Mode {
+        USUAL,
+        WEB_HOOK,
+        AUTHORIZED
+    }
 
     /** Computed on first use. Several threads may compute it, with the same result. */
     private @Nullable String quotaName;
@@ -61,7 +67,7 @@ public final class CallContext {
      * @param deadlineNanos when the caller stops waiting, as a value of {@link System#nanoTime}
      */
     public CallContext(String name, Caller caller, Source source, OptionalLong deadlineNanos, Environment environment) {
-        this(name, caller, source, deadlineNanos, () -> "", false, environment);
+        this(name, caller, source, deadlineNanos, () -> "", Mode.USUAL, environment);
     }
 
     private CallContext(
@@ -70,7 +76,7 @@ public final class CallContext {
             Source source,
             OptionalLong deadlineNanos,
             Supplier<String> request,
-            boolean webHook,
+            Mode mode,
             Environment environment) {
         this.environment = environment;
         this.name = name;
@@ -78,17 +84,26 @@ public final class CallContext {
         this.source = source;
         this.deadlineNanos = deadlineNanos;
         this.request = request;
-        this.webHook = webHook;
+        this.mode = mode;
     }
 
     /** Returns a copy that has a description of the request for the audit log. The text must not contain records. */
     public CallContext withRequest(Supplier<String> description) {
-        return new CallContext(name, caller, source, deadlineNanos, description, webHook, environment);
+        return new CallContext(name, caller, source, deadlineNanos, description, mode, environment);
     }
 
     /** Returns a copy for which the permission {@code webhook} is enough to append. */
     public CallContext asWebHook() {
-        return new CallContext(name, caller, source, deadlineNanos, request, true, environment);
+        return new CallContext(name, caller, source, deadlineNanos, request, Mode.WEB_HOOK, environment);
+    }
+
+    /**
+     * Checks a permission, and returns a copy that needs no other one. It is for the changes of logs that carry out the operation, and
+     * must not be used with names that the caller has chosen.
+     */
+    public CallContext authorizedFor(ServiceOperation operation, String resource) throws ServiceException {
+        authorize(operation, resource);
+        return new CallContext(name, caller, source, deadlineNanos, request, Mode.AUTHORIZED, environment);
     }
 
     /** Returns a copy whose deadline is at most this far away, for a protocol whose requests have none. */
@@ -99,7 +114,7 @@ public final class CallContext {
                 source,
                 OptionalLong.of(environment.nanoTime() + Math.min(timeout.toNanos(), remainingNanos())),
                 request,
-                webHook,
+                mode,
                 environment);
     }
 
@@ -141,7 +156,12 @@ public final class CallContext {
 
     private Permission permission(ServiceOperation operation, String log) {
         Permission usual = operation.permissionOn(log);
-        return webHook && usual == Permission.APPEND && !caller.may(usual, log) ? Permission.WEBHOOK : usual;
+        if (mode == Mode.AUTHORIZED) {
+            return Permission.STATUS;
+        }
+        return mode == Mode.WEB_HOOK && usual == Permission.APPEND && !caller.may(usual, log)
+                ? Permission.WEBHOOK
+                : usual;
     }
 
     /**
@@ -167,7 +187,7 @@ public final class CallContext {
     public void requireValidToken() throws ServiceException {
         if (caller.hasLapsed()) {
             throw ServiceException.unavailable(
-                    "the access token with which this call began is no longer valid; call again with the current one");
+                    "the access token or user with which this call began is no longer valid; call again with the current one");
         }
     }
 

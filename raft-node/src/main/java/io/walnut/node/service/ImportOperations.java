@@ -30,7 +30,7 @@ public final class ImportOperations {
     private final LogLookup lookup;
     private final BoundedWait wait;
     private final Quotas quotas;
-    private final NodeConfig.Limits limits;
+    private final NodeConfig config;
     private final NodeMetrics metrics;
 
     ImportOperations(
@@ -39,14 +39,14 @@ public final class ImportOperations {
             LogLookup lookup,
             BoundedWait wait,
             Quotas quotas,
-            NodeConfig.Limits limits,
+            NodeConfig config,
             NodeMetrics metrics) {
         this.replica = replica;
         this.leader = leader;
         this.lookup = lookup;
         this.wait = wait;
         this.quotas = quotas;
-        this.limits = limits;
+        this.config = config;
         this.metrics = metrics;
     }
 
@@ -118,7 +118,10 @@ public final class ImportOperations {
 
     private AppendItem item(LogInfo log, LogPolicy policy, long epoch, RecordPage.Run batch) throws ServiceException {
         // A log can have records with a time to live from when it was still compacted by key.
-        RecordTimes times = new BatchCheck(limits, ANY_RECORD).check(batch.bytes(), batch.count(), batch.crc32c());
+        var check = replica.stateVersion() >= StateVersion.LARGE_BATCHES
+                ? new BatchCheck(config.largestBatchBytes(), ANY_RECORD)
+                : new BatchCheck(config.limits().batchBytes(), ANY_RECORD);
+        RecordTimes times = check.check(batch.bytes(), batch.count(), batch.crc32c());
         ByteBuffer stored = BatchCompression.compress(batch.bytes().asReadOnlyBuffer(), policy.codec());
         return new AppendItem(log.id(), 0, 0, 0, batch.count(), batch.crc32c(), stored, batch.baseOffset(), epoch)
                 .withRecordTimes(times);

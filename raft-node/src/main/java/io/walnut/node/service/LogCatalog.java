@@ -108,6 +108,11 @@ public final class LogCatalog {
         leader.requireStateVersion(StateVersion.SERIES);
     }
 
+    /** Throws unless the state has a version that only a finalized upgrade, or a new cluster, switches to. */
+    public void requireStateVersion(int version) throws ServiceException {
+        leader.requireStateVersion(version);
+    }
+
     public int stateVersion() {
         return replica.stateVersion();
     }

@@ -134,7 +134,7 @@ public final class LogOperations {
         return calls.run(call, ServiceOperation.LIST, "", () -> {
             lookup.barrier(call, consistency);
             int size = pageSize(limit);
-            List<LogInfo> found = list(call.caller().visible(prefix), after, size + 1);
+            List<LogInfo> found = list(call, call.caller().visible(prefix), after, size + 1);
             return found.size() > size
                     ? new Listing(
                             found.subList(0, size),
@@ -171,7 +171,7 @@ public final class LogOperations {
             List<LogInfo> found = new ArrayList<>();
             String last = after;
             for (int searched = 0; searched < MAX_SEARCHED; searched += MAX_LISTED) {
-                List<LogInfo> page = list(scopes, last, MAX_LISTED);
+                List<LogInfo> page = list(call, scopes, last, MAX_LISTED);
                 for (LogInfo log : page) {
                     if (wanted.test(log)) {
                         if (found.size() == pageSize(limit)) {
@@ -194,13 +194,20 @@ public final class LogOperations {
     }
 
     /** The scopes are sorted by name and do not overlap. */
-    private List<LogInfo> list(List<Scope> scopes, String after, int limit) {
+    private List<LogInfo> list(CallContext call, List<Scope> scopes, String after, int limit) {
         List<LogInfo> found = new ArrayList<>();
         for (Scope scope : scopes) {
-            if (found.size() < limit) {
-                replica.list(scope.name(), after, scope.isPrefix() ? limit - found.size() : 1).stream()
-                        .filter(log -> scope.contains(log.name()))
+            String last = after;
+            boolean more = true;
+            while (more && found.size() < limit) {
+                int wanted = scope.isPrefix() ? limit : 1;
+                List<LogInfo> page = replica.list(scope.name(), last, wanted);
+                page.stream()
+                        .filter(log -> scope.contains(log.name()) && call.may(ServiceOperation.DESCRIBE, log.name()))
+                        .limit(limit - found.size())
                         .forEach(found::add);
+                more = scope.isPrefix() && page.size() == wanted;
+                last = more ? page.getLast().name() : last;
             }
         }
         return found;

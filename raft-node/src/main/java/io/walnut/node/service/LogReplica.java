@@ -4,11 +4,13 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyIndex;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
+import io.walnut.wal.logs.AccessTable;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.OpenTransaction;
+import io.walnut.wal.logs.ProducerInfo;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Extents;
@@ -131,6 +133,15 @@ public interface LogReplica {
 
     /** See {@link LogStateMachine#openTransactions}. */
     List<OpenTransaction> openTransactions(long logId);
+
+    /** Returns one of the {@link #openTransactions}. */
+    Optional<OpenTransaction> openTransaction(long logId, long producerId);
+
+    /** See {@link LogStateMachine#producers}. */
+    List<ProducerInfo> producers(long logId);
+
+    /** Returns the users and ACLs. Do not keep the table, because a snapshot may replace it. */
+    AccessTable access();
 
     /** Returns a transactional id, if this node knows it. */
     Optional<TransactionInfo> transaction(String id);

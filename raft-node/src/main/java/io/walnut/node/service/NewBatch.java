@@ -89,7 +89,7 @@ public record NewBatch(
 
     /** Opens a Kafka batch. It runs after the checks of permissions and quotas, so that a batch that waits is still compressed. */
     public interface Transcoder {
-        KafkaRecords open(LogPolicy policy, int maxBytes);
+        KafkaRecords open(LogPolicy policy, int maxBytes) throws ServiceException;
     }
 
     /** The records of a Kafka batch. Both methods verify the batch. */

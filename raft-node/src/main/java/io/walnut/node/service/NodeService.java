@@ -28,6 +28,7 @@ public final class NodeService implements AutoCloseable {
     private final ProducerOperations producers;
     private final TransactionOperations transactions;
     private final ImportOperations imports;
+    private final AccessOperations access;
     private final TailWaiters tails;
     private final Supplier<NodeStatus> status;
 
@@ -59,12 +60,14 @@ public final class NodeService implements AutoCloseable {
         this.catalog = new LogCatalog(replica, leader, wait, quotas, guard, names);
         this.topics = new TopicOperations(replica, leader, catalog, logs, lookup, calls, guard);
         this.coordinators = new CoordinatorOperations(replica, leader, config);
-        this.imports = new ImportOperations(replica, leader, lookup, wait, quotas, config.limits(), metrics);
+        this.imports = new ImportOperations(replica, leader, lookup, wait, quotas, config, metrics);
         this.cursors = new CursorOperations(
                 replica, leader, lookup, wait, calls, topics, config.limits().entryBytes());
         this.groups = new GroupOperations(replica, leader, lookup, catalog, topics, cursors);
         this.lag = new LagOperations(replica, calls, environment, config.cursorsInMetrics());
         this.producers = new ProducerOperations(replica, leader, lookup, wait, calls);
+        this.access = new AccessOperations(
+                replica, leader, lookup, wait, calls, config.limits().entryBytes());
         this.transactions = new TransactionOperations(
                 replica, leader, lookup, wait, calls, config.limits().entryBytes());
     }
@@ -96,6 +99,10 @@ public final class NodeService implements AutoCloseable {
 
     public ImportOperations imports() {
         return imports;
+    }
+
+    public AccessOperations access() {
+        return access;
     }
 
     public TopicOperations topics() {

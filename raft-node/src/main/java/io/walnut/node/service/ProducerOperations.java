@@ -1,9 +1,12 @@
 package io.walnut.node.service;
 
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.ProducerInfo;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
+import java.util.List;
 import java.util.Optional;
 
 /** Opens, removes and resolves the producers by which a log recognises retries. Thread-safe. */
@@ -62,6 +65,22 @@ public final class ProducerOperations {
                     lookup.atLeader(call, log, Command.ANY_LOG).id(), stamp.producerId(), stamp.epoch(), beganAt);
             return ((Result.Opened) wait.forChange(call, leader.apply(resolve))).appended();
         });
+    }
+
+    /** A producer, and the first offset of its open transaction in the log, or -1. */
+    public record ActiveProducer(ProducerInfo info, long transactionOffset) {}
+
+    /** Returns the producers that a log remembers, as far as this node has applied them. */
+    public List<ActiveProducer> list(CallContext call, LogInfo log) throws ServiceException {
+        call.authorize(ServiceOperation.READ, log.name());
+        return replica.producers(log.id()).stream()
+                .map(info -> new ActiveProducer(
+                        info,
+                        replica.openTransaction(log.id(), info.producer().producerId())
+                                .filter(open -> open.offsets().size() > 0)
+                                .map(open -> open.offsets().from(0))
+                                .orElse(-1L)))
+                .toList();
     }
 
     /** Returns whether the state supports {@link Command#ANY_SEQUENCE}. */

@@ -190,7 +190,7 @@ public final class ReadOperations {
 
     /** Starts to watch logs. The caller should then look at them once more before it waits. */
     public LogWatch watch(List<LogInfo> logs) {
-        return tails.register(logs.stream().map(LogInfo::id).toList(), true, 0);
+        return tails.watch(logs.stream().map(LogInfo::id).toList());
     }
 
     /** A record's offset, and its own time or else that of its batch. */

@@ -1,6 +1,7 @@
 package io.walnut.node.service;
 
 import io.walnut.node.security.Permission;
+import io.walnut.node.security.Scope;
 
 /** The operations of the service layer: which permission each needs, and whether the audit log records it. */
 public enum ServiceOperation {
@@ -21,6 +22,8 @@ public enum ServiceOperation {
     REMOVE_CURSOR(Permission.CONSUME, true),
     /** Moves the cursors of a group. */
     SEEK_GROUP(Permission.CONSUME, true),
+    /** Deletes a Kafka group, or some of its offsets. */
+    DELETE_GROUP(Permission.DELETE_GROUP, true),
     OPEN_PRODUCER(Permission.APPEND, false),
     RESOLVE_PRODUCER(Permission.APPEND, false),
     REMOVE_PRODUCER(Permission.APPEND, true),
@@ -28,13 +31,19 @@ public enum ServiceOperation {
     TRANSACT(Permission.APPEND, false),
     STATUS(Permission.STATUS, false),
     METRICS(Permission.METRICS, false),
+    /** Changes the settings of Kafka's brokers, or of a group. */
+    CONFIGURE(Permission.CONFIGURE, true),
+    /** Lists users, ACLs, or the sizes of all partitions. */
+    INSPECT(Permission.INSPECT, false),
+    /** Changes users or ACLs. */
+    CHANGE_ACCESS(Permission.MANAGE_ACCESS, true),
     /** A call for operators that changes nothing. */
     INSPECT_CLUSTER(Permission.ADMIN, false),
     /** Any other call for operators. */
     CHANGE_CLUSTER(Permission.ADMIN, true);
 
     /** The logs below this prefix hold the state of the Kafka port. */
-    public static final String INTERNAL_PREFIX = "_kafka/";
+    public static final String INTERNAL_PREFIX = Scope.INTERNAL;
 
     final Permission permission;
     final boolean audited;
@@ -49,7 +58,8 @@ public enum ServiceOperation {
         return switch (permission) {
             case APPEND, WEBHOOK, CREATE, ALTER, TRIM, DELETE ->
                 this != TRANSACT && log.startsWith(INTERNAL_PREFIX) ? Permission.ADMIN : permission;
-            case READ, CONSUME, DESCRIBE, METRICS, STATUS, ADMIN -> permission;
+            case READ, CONSUME, DESCRIBE, METRICS, STATUS, ADMIN, DELETE_GROUP, CONFIGURE, INSPECT, MANAGE_ACCESS ->
+                permission;
         };
     }
 }

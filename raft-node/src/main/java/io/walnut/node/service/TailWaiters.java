@@ -5,6 +5,8 @@ import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
@@ -16,6 +18,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Wakes tails when they have something to do. A change of a log wakes only the tails of that log. The thread that applies entries
@@ -50,12 +53,17 @@ final class TailWaiters implements LogStateMachine.Listener, AutoCloseable {
     /** Owned by the waker. */
     private long nextTickNanos;
 
-    private record LogTails(Set<Waiter> waiters, AtomicBoolean queued) {}
+    private record LogTails(long logId, Set<Waiter> waiters, AtomicBoolean queued) {}
 
     /** The registration of one tail, whose thread calls the methods. */
     final class Waiter implements LogWatch {
-        private final Thread thread = Thread.currentThread();
-        private final List<Long> logIds;
+        private volatile Thread thread = Thread.currentThread();
+        private final Set<Long> logIds = new HashSet<>(2);
+
+        /** Null for a tail of one log. Guarded by itself. */
+        private final @Nullable Set<Long> changedIds;
+
+        private final AtomicBoolean allChanged = new AtomicBoolean();
         private final boolean leavesStaleNode;
         private final long beatNanos;
         private final long number = registrations.incrementAndGet();
@@ -65,8 +73,8 @@ final class TailWaiters implements LogStateMachine.Listener, AutoCloseable {
         /** Relative to {@link #startNanos}, so that it can be compared. Guarded by {@link #beating}. */
         private long checkNanos;
 
-        private Waiter(List<Long> logIds, boolean leavesStaleNode, long beatNanos) {
-            this.logIds = logIds;
+        private Waiter(boolean notesLogs, boolean leavesStaleNode, long beatNanos) {
+            this.changedIds = notesLogs ? new LinkedHashSet<>() : null;
             this.leavesStaleNode = leavesStaleNode;
             this.beatNanos = beatNanos;
         }
@@ -91,6 +99,7 @@ final class TailWaiters implements LogStateMachine.Listener, AutoCloseable {
 
         @Override
         public boolean awaitChange(Duration timeout) throws ServiceException {
+            thread = Thread.currentThread();
             if (!woken && !closed) {
                 environment.park(timeout.toNanos());
             }
@@ -104,6 +113,53 @@ final class TailWaiters implements LogStateMachine.Listener, AutoCloseable {
             return true;
         }
 
+        @Override
+        public void add(long logId) {
+            logIds.add(logId);
+            byLog.compute(logId, (_, known) -> {
+                LogTails tails = known != null
+                        ? known
+                        : new LogTails(logId, ConcurrentHashMap.newKeySet(1), new AtomicBoolean());
+                tails.waiters.add(this);
+                return tails;
+            });
+        }
+
+        @Override
+        public void remove(long logId) {
+            logIds.remove(logId);
+            byLog.computeIfPresent(logId, (_, tails) -> {
+                tails.waiters.remove(this);
+                return tails.waiters.isEmpty() ? null : tails;
+            });
+        }
+
+        @Override
+        public List<Long> takeChanged() {
+            if (changedIds == null) {
+                return List.copyOf(logIds);
+            }
+            synchronized (changedIds) {
+                List<Long> taken = List.copyOf(allChanged.getAndSet(false) ? logIds : changedIds);
+                taken.forEach(changedIds::remove); // clear() would take as long as the set has ever been large
+                return taken;
+            }
+        }
+
+        private void changed(long logId) {
+            if (changedIds != null) {
+                synchronized (changedIds) {
+                    changedIds.add(logId);
+                }
+            }
+            wake();
+        }
+
+        private void replaced() {
+            allChanged.set(true);
+            wake();
+        }
+
         private void wake() {
             woken = true;
             LockSupport.unpark(thread);
@@ -115,12 +171,7 @@ final class TailWaiters implements LogStateMachine.Listener, AutoCloseable {
             synchronized (beating) {
                 beating.remove(this);
             }
-            for (long logId : logIds) {
-                byLog.computeIfPresent(logId, (_, tails) -> {
-                    tails.waiters.remove(this);
-                    return tails.waiters.isEmpty() ? null : tails;
-                });
-            }
+            List.copyOf(logIds).forEach(this::remove);
         }
     }
 
@@ -140,24 +191,20 @@ final class TailWaiters implements LogStateMachine.Listener, AutoCloseable {
      * @param beatNanos the tail is woken within a tick after it has sent nothing for this long; 0 for never
      */
     Waiter register(long logId, boolean leavesStaleNode, long beatNanos) {
-        return register(List.of(logId), leavesStaleNode, beatNanos);
+        return register(new Waiter(false, leavesStaleNode, beatNanos), List.of(logId));
     }
 
-    Waiter register(List<Long> logIds, boolean leavesStaleNode, long beatNanos) {
-        Waiter waiter = new Waiter(logIds, leavesStaleNode, beatNanos);
-        if (beatNanos > 0) {
+    LogWatch watch(List<Long> logIds) {
+        return register(new Waiter(true, true, 0), logIds);
+    }
+
+    private Waiter register(Waiter waiter, List<Long> logIds) {
+        if (waiter.beatNanos > 0) {
             synchronized (beating) {
                 beating.add(waiter); // the next tick moves it to its place
             }
         }
-        for (long logId : logIds) {
-            byLog.compute(logId, (_, known) -> {
-                LogTails tails =
-                        known != null ? known : new LogTails(ConcurrentHashMap.newKeySet(1), new AtomicBoolean());
-                tails.waiters.add(waiter);
-                return tails;
-            });
-        }
+        logIds.forEach(waiter::add);
         all.add(waiter);
         LockSupport.unpark(waker); // it does not tick while there are no tails
         return waiter;
@@ -191,12 +238,12 @@ final class TailWaiters implements LogStateMachine.Listener, AutoCloseable {
 
     private void wakeDue() {
         if (replaced.getAndSet(false)) {
-            all.forEach(Waiter::wake);
+            all.forEach(Waiter::replaced);
         }
         LogTails tails = changed.poll();
         if (tails != null) {
             tails.queued.set(false); // first, so that a change from now on queues the log again
-            tails.waiters.forEach(Waiter::wake);
+            tails.waiters.forEach(waiter -> waiter.changed(tails.logId));
         }
         long now = environment.nanoTime();
         if (now - nextTickNanos >= 0) {

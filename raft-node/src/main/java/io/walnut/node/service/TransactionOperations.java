@@ -1,8 +1,10 @@
 package io.walnut.node.service;
 
+import io.walnut.node.security.Scope;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.machine.TransactionalIdShares;
@@ -18,10 +20,8 @@ import org.jspecify.annotations.Nullable;
  * request. Thread-safe; the methods block.
  */
 public final class TransactionOperations {
-    /** The longest timeout. An open transaction holds back the readers of its logs. */
-    public static final int MAX_TIMEOUT_MS = 15 * 60_000;
-
-    private static final String PERMISSION_PREFIX = ServiceOperation.INTERNAL_PREFIX + "transactions/";
+    /** The longest timeout that a protocol may allow. An open transaction holds back the readers of its logs. */
+    public static final int MAX_TIMEOUT_MS = 7 * 24 * 3_600_000;
 
     private final LogReplica replica;
     private final LogLeader leader;
@@ -47,7 +47,7 @@ public final class TransactionOperations {
 
     /** Throws unless the caller may use a transactional id. Does not block. */
     public void authorize(CallContext call, String id) throws ServiceException {
-        call.authorize(ServiceOperation.TRANSACT, PERMISSION_PREFIX + id);
+        call.authorize(ServiceOperation.TRANSACT, Scope.TRANSACTIONAL_IDS + id);
     }
 
     /** Like {@link #authorize}, and also throws unless the producer belongs to the id. Blocks only if it does not seem to. */
@@ -92,16 +92,27 @@ public final class TransactionOperations {
                 throw ServiceException.invalid(
                         "the transaction timeout is " + timeoutMs + " ms; expected 1 to " + MAX_TIMEOUT_MS);
             }
-            var init = new Command.InitTransactions(
-                    leader.nowMs(),
-                    id,
-                    (int) timeoutMs,
-                    TransactionalIdShares.producerId(
-                            call.principalOrAddress(),
-                            replica.environment().random().nextLong()),
-                    expected);
+            var init = new Command.InitTransactions(leader.nowMs(), id, (int) timeoutMs, newProducerId(call), expected);
             return ((Result.Initialized) apply(call, init)).producer();
         });
+    }
+
+    private long newProducerId(CallContext call) {
+        return TransactionalIdShares.producerId(
+                call.principalOrAddress(), replica.environment().random().nextLong());
+    }
+
+    /** Returns whether a log belongs to the open transaction of a producer, as far as this node has applied it. Does not block. */
+    public boolean hasJoined(String log, ProducerEpoch producer) {
+        return replica.find(log)
+                .flatMap(found -> replica.openTransaction(found.id(), producer.producerId()))
+                .filter(open -> open.producer().equals(producer))
+                .isPresent();
+    }
+
+    /** Returns whether the state supports {@link #endEpoch}. */
+    public boolean canEndEpochs() {
+        return replica.stateVersion() >= StateVersion.EPOCH_PER_TRANSACTION;
     }
 
     /** Lets a transaction append to logs, and opens it if necessary. No log joins if one is missing, or the caller may not append to it. */
@@ -141,9 +152,18 @@ public final class TransactionOperations {
                 change(call, id, () -> apply(call, new Command.EndTransaction(leader.nowMs(), id, producer, commit)));
     }
 
+    /** Like {@link #end}, but also begins the next epoch and returns it. An abort needs no open transaction. */
+    public ProducerEpoch endEpoch(CallContext call, String id, ProducerEpoch producer, boolean commit)
+            throws ServiceException {
+        return change(call, id, () -> {
+            var end = new Command.EndTransaction(leader.nowMs(), id, producer, commit, newProducerId(call));
+            return ((Result.Initialized) apply(call, end)).producer();
+        });
+    }
+
     /** Returns a transactional id after a read barrier, if it is known. */
     public Optional<TransactionInfo> describe(CallContext call, String id) throws ServiceException {
-        return calls.run(call, ServiceOperation.DESCRIBE, PERMISSION_PREFIX + id, () -> {
+        return calls.run(call, ServiceOperation.DESCRIBE, Scope.TRANSACTIONAL_IDS + id, () -> {
             lookup.barrier(call, Consistency.LINEARIZABLE);
             return replica.transaction(id);
         });
@@ -154,7 +174,7 @@ public final class TransactionOperations {
         return calls.run(call, ServiceOperation.LIST, "", () -> {
             lookup.barrier(call, Consistency.LINEARIZABLE);
             return replica.transactions().stream()
-                    .filter(known -> call.may(ServiceOperation.DESCRIBE, PERMISSION_PREFIX + known.id()))
+                    .filter(known -> call.may(ServiceOperation.DESCRIBE, Scope.TRANSACTIONAL_IDS + known.id()))
                     .toList();
         });
     }
@@ -168,7 +188,7 @@ public final class TransactionOperations {
     }
 
     private <T> T change(CallContext call, String id, CallRunner.Work<T> work) throws ServiceException {
-        return calls.run(call, ServiceOperation.TRANSACT, PERMISSION_PREFIX + id, () -> {
+        return calls.run(call, ServiceOperation.TRANSACT, Scope.TRANSACTIONAL_IDS + id, () -> {
             int bytes = id.getBytes(StandardCharsets.UTF_8).length;
             if (bytes == 0 || bytes > TransactionInfo.MAX_ID_BYTES) {
                 throw ServiceException.invalid(

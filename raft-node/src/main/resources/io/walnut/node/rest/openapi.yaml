@@ -10,6 +10,7 @@ servers:
 security:
   - {}
   - token: []
+  - password: []
 
 paths:
   /v1/logs:
@@ -295,6 +296,7 @@ paths:
 components:
   securitySchemes:
     token: {type: http, scheme: bearer}
+    password: {type: http, scheme: basic}
 
   parameters:
     log: {name: log, in: path, required: true, schema: {type: string}, description: Slashes in the name may be escaped or not.}

@@ -27,7 +27,7 @@ class KafkaConfigTest {
 
     @Test
     void thePortIsOffByDefault() throws ConfigException {
-        assertThat(load("")).isEqualTo(new KafkaConfig(0, Optional.empty(), 0, Optional.empty(), true, 1, ""));
+        assertThat(load("")).isEqualTo(new KafkaConfig(0, Optional.empty(), 0, Optional.empty(), true, 1, "", false));
     }
 
     @ParameterizedTest

@@ -25,6 +25,7 @@ import io.walnut.client.OffsetSelector;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.protocol.v1.AccessServiceGrpc;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.CreateLogRequest;
@@ -99,6 +100,11 @@ class PermissionMatrixTest {
             DescribeGroup        | some     | name: 'unknown'
             SeekGroup            | some     | name: 'unknown'
             DeleteGroup          | some     | name: 'unknown'
+            ListUsers            | admin   |
+            SetPassword          | admin   |
+            DeleteUser           | admin   |
+            ListAcls             | admin   |
+            ChangeAcls           | admin   |
             ListLogs             | some     | prefix: '%s'
             Status               | known    |
             ServerReflectionInfo | known    | list_services: ''
@@ -110,6 +116,7 @@ class PermissionMatrixTest {
                     LogServiceGrpc.getServiceDescriptor(),
                     TopicServiceGrpc.getServiceDescriptor(),
                     GroupServiceGrpc.getServiceDescriptor(),
+                    AccessServiceGrpc.getServiceDescriptor(),
                     ClusterServiceGrpc.getServiceDescriptor(),
                     HealthGrpc.getServiceDescriptor(),
                     ServerReflectionGrpc.getServiceDescriptor())

@@ -79,6 +79,18 @@ public final class StateVersion {
     /** The attributes of a log may have its settings for web hooks, which a leader of release 0.3.0 would not apply. */
     public static final int WEB_HOOKS = 4;
 
+    /** The state has users and ACLs. */
+    public static final int ACCESS_TABLE = 4;
+
+    /** The end of a transaction may begin the next epoch of its producer. */
+    public static final int EPOCH_PER_TRANSACTION = 4;
+
+    /** An entry may be larger than {@code limits.entry-size}. A follower of release 0.3.0 could not store it. */
+    public static final int LARGE_BATCHES = 4;
+
+    /** The leader applies the stored settings of Kafka's coordinators, which release 0.3.0 would ignore. */
+    public static final int COORDINATOR_SETTINGS = 4;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0");
 

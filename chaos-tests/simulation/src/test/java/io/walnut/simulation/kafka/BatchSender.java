@@ -42,6 +42,10 @@ final class BatchSender {
             Compression.zstd().build());
 
     final ProducerEpoch producer;
+
+    /** From 12 on, a batch adds its partition to the transaction. */
+    short version = 11;
+
     private final BrokerConnections brokers;
     private final Scene scene;
     private final String transactionalId;
@@ -66,7 +70,8 @@ final class BatchSender {
      * @param appended gets the first record of each batch that enters a log
      */
     Errors send(RandomGenerator random, String log, Consumer<ModelRecord> appended) throws Exception {
-        boolean mustContinue = scene.model.version() >= StateVersion.ANY_SEQUENCE;
+        // With version 12, a transaction cannot continue in a topic that was created again.
+        boolean mustContinue = scene.model.version() >= StateVersion.ANY_SEQUENCE && version < 12;
         boolean begins = !nextSequences.containsKey(log);
         List<SentBatch> pending = new ArrayList<>();
         for (int left = scene.calm ? 2 : 1 + random.nextInt(1 + random.nextInt(5)); left > 0; left--) {
@@ -175,7 +180,7 @@ final class BatchSender {
                         .setPartitionData(List.of(new ProduceRequestData.PartitionProduceData()
                                 .setIndex(partition.partition())
                                 .setRecords(batch))));
-        return new ProduceRequest(data, (short) 11);
+        return new ProduceRequest(data, version);
     }
 
     private static byte[] bytes(String text) {

@@ -14,7 +14,9 @@ import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -27,6 +29,7 @@ import org.apache.kafka.common.message.ListOffsetsRequestData;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.record.internal.RecordBatch;
 import org.apache.kafka.common.requests.AbstractResponse;
+import org.apache.kafka.common.requests.FetchMetadata;
 import org.apache.kafka.common.requests.FetchRequest;
 import org.apache.kafka.common.requests.FetchResponse;
 import org.apache.kafka.common.requests.ListOffsetsRequest;
@@ -38,6 +41,11 @@ final class CheckedConsumer {
     private final BrokerConnections brokers;
     private final Scene scene;
     private final Model model;
+
+    /** The fetch session at each node. */
+    private final Map<SimulatedNode, OpenSession> sessions = new HashMap<>();
+
+    private record OpenSession(FetchMetadata next, TopicPartition partition, long offset) {}
 
     CheckedConsumer(KafkaNetwork network, String name) {
         this.brokers = new BrokerConnections(network, name);
@@ -90,6 +98,8 @@ final class CheckedConsumer {
                                 .setPartition(partition.partition())
                                 .setFetchOffset(from)
                                 .setPartitionMaxBytes(Scene.pick(random, List.of(1, 300, 1 << 20)))))));
+        OpenSession session =
+                version >= 10 && random.nextInt(4) > 0 ? useSession(sessions.remove(at), data, partition, from) : null;
         var linearizable = new ReadCheck(model);
         var local = new ReadCheck(
                 model, at.running().map(node -> node.member().appliedIndex()).orElse(-1L));
@@ -97,6 +107,16 @@ final class CheckedConsumer {
                 + (committed ? "" : ", uncommitted"));
         for (AbstractResponse response : brokers.exchange(at, List.of(new FetchRequest(data, version)))) {
             Errors error = BrokerConnections.errorOf(response);
+            var fetched = ((FetchResponse) response).data();
+            if (session != null && fetched.sessionId() != 0) {
+                sessions.put(
+                        at,
+                        new OpenSession(
+                                new FetchMetadata(fetched.sessionId(), session.next.epoch() + 1), partition, from));
+            }
+            if (fetched.responses().isEmpty()) {
+                return from;
+            }
             // The answer does not say from which log of this name it comes.
             List<ModelLog> logs = model.named(name)
                     .filter(log -> log.deletedIndex > local.entitled())
@@ -112,15 +132,26 @@ final class CheckedConsumer {
                         logs.getFirst(),
                         from,
                         committed,
-                        ((FetchResponse) response)
-                                .data()
-                                .responses()
-                                .getFirst()
-                                .partitions()
-                                .getFirst());
+                        fetched.responses().getFirst().partitions().getFirst());
             }
         }
         return from;
+    }
+
+    /** Makes a request begin a session, or continue one with only the changes. */
+    private static OpenSession useSession(
+            OpenSession last, FetchRequestData data, TopicPartition partition, long offset) {
+        FetchMetadata metadata = last == null ? FetchMetadata.INITIAL : last.next;
+        data.setSessionId(metadata.sessionId()).setSessionEpoch(metadata.epoch());
+        if (last != null && !last.partition.equals(partition)) {
+            data.forgottenTopicsData()
+                    .add(new FetchRequestData.ForgottenTopic()
+                            .setTopic(last.partition.topic())
+                            .setPartitions(List.of(last.partition.partition())));
+        } else if (last != null && last.offset == offset) {
+            data.setTopics(List.of());
+        }
+        return new OpenSession(metadata, partition, offset);
     }
 
     private long judge(

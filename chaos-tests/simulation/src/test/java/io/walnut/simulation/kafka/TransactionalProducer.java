@@ -7,6 +7,7 @@ import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
 import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.StateVersion;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -20,6 +21,7 @@ import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.AbstractResponse;
 import org.apache.kafka.common.requests.AddPartitionsToTxnRequest;
 import org.apache.kafka.common.requests.EndTxnRequest;
+import org.apache.kafka.common.requests.EndTxnResponse;
 import org.apache.kafka.common.requests.InitProducerIdRequest;
 import org.apache.kafka.common.requests.InitProducerIdResponse;
 
@@ -39,6 +41,9 @@ final class TransactionalProducer {
 
     /** Null until the process has an epoch. */
     private BatchSender sender;
+
+    /** Whether its epochs since the last InitProducerId use {@code transaction.version} 2. */
+    private boolean endsEpochs;
 
     private OwnTransaction transaction = new OwnTransaction();
 
@@ -75,7 +80,7 @@ final class TransactionalProducer {
             return false;
         }
         OwnTransaction own = transaction;
-        own.failed = (own.logs.add(log) && join(log) != Errors.NONE)
+        own.failed = (own.logs.add(log) && !endsEpochs && join(log) != Errors.NONE)
                 || sender.send(random, log, record -> watch(own, record)) != Errors.NONE;
         if (own.failed) {
             end(random, false);
@@ -112,7 +117,9 @@ final class TransactionalProducer {
                 .setProducerId(sender.producer.producerId())
                 .setProducerEpoch((short) sender.producer.epoch())
                 .setCommitted(own.commits);
-        Errors error = BrokerConnections.errorOf(call(new EndTxnRequest.Builder(data, false).build(VERSION)));
+        var response =
+                (EndTxnResponse) call(new EndTxnRequest.Builder(data, endsEpochs).build(endsEpochs ? 5 : VERSION));
+        Errors error = response.error();
         if (error == Errors.NONE) {
             check(
                     !own.commits || own.uncommitted.isEmpty(),
@@ -124,12 +131,14 @@ final class TransactionalProducer {
                     own.uncommitted::toString);
         }
         check(
-                own.failed || error != Errors.INVALID_TXN_STATE,
+                own.failed || error != Errors.INVALID_TXN_STATE || (endsEpochs && own.commits), // as after a timeout
                 "only its producer ends a transaction in its epoch",
                 own.uncommitted::toString);
         if (!BrokerConnections.isRetriable(error)) {
             transaction = new OwnTransaction();
-            if (own.failed || error != Errors.NONE) {
+            if (endsEpochs && error == Errors.NONE) {
+                begin(response.data().producerId(), response.data().producerEpoch());
+            } else if (own.failed || error != Errors.NONE) {
                 nextEpoch(random);
             }
         }
@@ -157,15 +166,18 @@ final class TransactionalProducer {
                 + timeoutMs / 1000 + " s");
         var response = (InitProducerIdResponse) call(new InitProducerIdRequest.Builder(data).build((short) 4));
         sender = null;
+
         if (response.error() == Errors.NONE) {
-            sender = new BatchSender(
-                    brokers,
-                    id,
-                    new ProducerEpoch(
-                            response.data().producerId(), response.data().producerEpoch()));
-            producerIds.add(response.data().producerId());
+            endsEpochs = model.version() >= StateVersion.EPOCH_PER_TRANSACTION && random.nextBoolean();
+            begin(response.data().producerId(), response.data().producerEpoch());
         }
         return sender != null;
+    }
+
+    private void begin(long producerId, short epoch) {
+        sender = new BatchSender(brokers, id, new ProducerEpoch(producerId, epoch));
+        sender.version = (short) (endsEpochs ? 12 : 11);
+        producerIds.add(producerId);
     }
 
     private AbstractResponse call(AbstractRequest request) throws Exception {

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
@@ -44,6 +45,7 @@ public final class Model {
     long upgradedMs = Long.MIN_VALUE;
 
     private final NavigableMap<Long, ModelLog> logs = new TreeMap<>();
+    private final NavigableMap<Long, SortedMap<String, String>> access = new TreeMap<>(Map.of(-1L, new TreeMap<>()));
     private final RemovalRules removals = new RemovalRules(this);
     private final Coverage coverage;
     private final Consumer<String> trace;
@@ -65,6 +67,11 @@ public final class Model {
 
     public ArchiveIndex archive() {
         return replica.archive();
+    }
+
+    /** Returns the users and ACLs after the entry with an index. */
+    public SortedMap<String, String> accessAt(long entryIndex) {
+        return access.floorEntry(entryIndex).getValue();
     }
 
     /** Also returns the deleted logs. */
@@ -172,6 +179,12 @@ public final class Model {
             case Command.Upgrade upgrade -> {
                 upgradedMs = nowMs;
                 markAll(Feature.UPGRADE, "The state switches to version " + upgrade.version() + ".");
+            }
+            case Command.ChangeAccess change -> {
+                SortedMap<String, String> next = new TreeMap<>(accessAt(index));
+                next.putAll(change.changes());
+                next.values().removeIf(String::isEmpty);
+                access.put(index, next);
             }
             case Command.Rewind _ -> markAll(Feature.REWIND, "The leader sets the time of the logs back.");
             // ModelTransactions judges these.

@@ -88,6 +88,10 @@ public final class Successor {
         try (var state = new LogsState(member.groupDirectory(), Long.MAX_VALUE);
                 var archive = new ArchiveReader(packs, Environment.system())) {
             state.load(snapshot.image().newInput(), snapshot.files());
+            check(
+                    state.index().access().startingWith("").equals(scene.model.accessAt(index)),
+                    rule,
+                    () -> "the users and ACLs differ");
             var pages = new PageReader(state::index, this::command, archive);
             for (ModelLog log : scene.model.allLogs()) {
                 Optional<LogInfo> found = state.index().describe(log.id);

@@ -6,6 +6,7 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.CursorUpdate;
 import io.walnut.node.service.ImportOperations;
 import io.walnut.node.service.LogCatalog;
+import io.walnut.node.service.LogLeader;
 import io.walnut.node.service.NewBatch;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.WrittenRecord;
@@ -20,6 +21,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import jdk.jfr.Event;
 
@@ -45,6 +47,7 @@ public final class Administration implements Activity {
                 admin.event(1, this::changeTopic),
                 admin.event(2, this::moveCursor),
                 admin.event(1, this::importRecords),
+                admin.event(1, this::changeAccess),
                 admin.event(1, this::upgrade));
     }
 
@@ -160,6 +163,20 @@ public final class Administration implements Activity {
             } else {
                 catalog.configure(call, series, changes, catalog.attributes(series.firstLogId()));
             }
+            return null;
+        });
+    }
+
+    /** Submits the command itself, because the simulated callers have no TLS, and could not add an ACL. */
+    private void changeAccess(RandomGenerator random) throws Exception {
+        var changes =
+                new TreeMap<>(Map.of("entry-" + random.nextInt(3), random.nextInt(3) == 0 ? "" : scene.newValue()));
+        admin.say("changes the users and ACLs with " + changes);
+        admin.call((node, _) -> {
+            LogLeader leader = node.logs().leader();
+            leader.requireLeader();
+            leader.requireStateVersion(StateVersion.ACCESS_TABLE);
+            var _ = leader.apply(new Command.ChangeAccess(changes));
             return null;
         });
     }

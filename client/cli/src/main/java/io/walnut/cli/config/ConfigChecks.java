@@ -118,7 +118,7 @@ final class ConfigChecks {
             return config.security().tls().isEmpty()
                     ? none
                     : none.warn(
-                            "every client with a certificate of the CA may do everything with logs; set access.file");
+                            "every client with a certificate of the CA may do everything with logs, unless the cluster has ACLs; set access.file");
         }
         try {
             return Finding.ok(

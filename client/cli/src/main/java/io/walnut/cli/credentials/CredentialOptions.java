@@ -3,6 +3,7 @@ package io.walnut.cli.credentials;
 import io.walnut.client.Tls;
 import io.walnut.client.Walnut;
 import io.walnut.pem.Pem;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -22,9 +23,10 @@ public final class CredentialOptions {
     private static final String KEY = "tls-key";
     private static final String TOKEN_FILE = "access-token-file";
     private static final String TOKEN = "access-token";
+    private static final String LOGIN_FILE = "login-file";
 
     /** The settings that a context can have. */
-    static final List<String> PATHS = List.of(DIR, CA, CERT, KEY, TOKEN_FILE);
+    static final List<String> PATHS = List.of(DIR, CA, CERT, KEY, TOKEN_FILE, LOGIN_FILE);
 
     private static final Map<String, String> VARIABLES = Map.of(
             DIR,
@@ -38,7 +40,9 @@ public final class CredentialOptions {
             TOKEN_FILE,
             "WALNUT_ACCESS_TOKEN_FILE",
             TOKEN,
-            "WALNUT_ACCESS_TOKEN");
+            "WALNUT_ACCESS_TOKEN",
+            LOGIN_FILE,
+            "WALNUT_LOGIN_FILE");
 
     @Option(
             names = "--" + DIR,
@@ -66,9 +70,13 @@ public final class CredentialOptions {
     @Nullable
     String tokenFile;
 
+    @Option(names = "--" + LOGIN_FILE, paramLabel = "FILE", description = "File with the line USER:PASSWORD.")
+    @Nullable
+    String loginFile;
+
     /** Returns the options that were given, by their names without dashes in front. */
     public Map<String, String> given() {
-        List<@Nullable String> values = Arrays.asList(directory, ca, certificate, key, tokenFile);
+        List<@Nullable String> values = Arrays.asList(directory, ca, certificate, key, tokenFile, loginFile);
         Map<String, String> given = new LinkedHashMap<>();
         for (int i = 0; i < PATHS.size(); i++) {
             String value = values.get(i);
@@ -100,10 +108,12 @@ public final class CredentialOptions {
             boolean hasTls = merged.containsKey(DIR);
             boolean hasIdentity = merged.containsKey(TOKEN)
                     || merged.containsKey(TOKEN_FILE)
+                    || merged.containsKey(LOGIN_FILE)
                     || merged.containsKey(CERT)
                     || (hasTls && Files.exists(Path.of(merged.get(DIR), Pem.CERTIFICATE_FILE)));
             source.forEach((setting, value) -> {
-                if (setting.startsWith(TOKEN) ? !hasIdentity : !hasTls) {
+                boolean isIdentity = setting.startsWith(TOKEN) || setting.equals(LOGIN_FILE);
+                if (isIdentity ? !hasIdentity : !hasTls) {
                     merged.putIfAbsent(setting, value);
                 }
             });
@@ -126,6 +136,14 @@ public final class CredentialOptions {
         tls.ifPresent(client::tls);
         String token = settings.get(TOKEN);
         String file = settings.get(TOKEN_FILE);
+        String login = settings.get(LOGIN_FILE);
+        if (login != null) {
+            if (token != null || file != null || tls.isEmpty()) {
+                throw new IllegalArgumentException(
+                        "a password needs TLS, and cannot be combined with an access token; give --login-file with --tls-ca or --tls-dir, and no token");
+            }
+            return logIn(Path.of(login), client);
+        }
         if (token != null && file != null) {
             throw new IllegalArgumentException(
                     "WALNUT_ACCESS_TOKEN and WALNUT_ACCESS_TOKEN_FILE are both set; unset one");
@@ -139,5 +157,19 @@ public final class CredentialOptions {
             return client.accessTokenFile(Path.of(file));
         }
         return token == null ? client : client.accessToken(() -> token);
+    }
+
+    private static Walnut.Builder logIn(Path file, Walnut.Builder client) {
+        List<String> lines;
+        try {
+            lines = Pem.text(file).lines().filter(line -> !line.isBlank()).toList();
+        } catch (IOException e) {
+            throw new IllegalArgumentException(String.valueOf(e.getMessage()), e);
+        }
+        String[] pair = lines.size() == 1 ? lines.getFirst().split(":", 2) : new String[0];
+        if (pair.length != 2) {
+            throw new IllegalArgumentException(file + " does not hold a login; expected the one line USER:PASSWORD");
+        }
+        return client.password(pair[0].strip(), pair[1]);
     }
 }

@@ -138,7 +138,7 @@ final class NodeProcess {
                         ProcessBuilder.Redirect.appendTo(layout.outputFile().toFile()));
         builder.environment().keySet().removeAll(OVERRIDES);
         // The credentials of the user's commands are not for a node.
-        builder.environment().keySet().removeIf(name -> name.matches("WALNUT_(CLIENT_TLS_|ACCESS_TOKEN).*"));
+        builder.environment().keySet().removeIf(name -> name.matches("WALNUT_(CLIENT_TLS_|ACCESS_TOKEN|LOGIN_FILE).*"));
         builder.environment().putAll(environment);
         Process process = builder.start();
         process.getOutputStream().close();

@@ -159,7 +159,7 @@ public final class NewCluster {
             spec.commandLine()
                     .getErr()
                     .println(
-                            "walnut: access.file is not set, so every client of the CA may do everything with logs; add it to each file to restrict them");
+                            "walnut: access.file is not set, so every client of the CA may do everything with logs, unless there are ACLs, and no client is revoked; add it to each file to restrict them");
         }
         if (first.security().exposed()) {
             spec.commandLine()

@@ -3,6 +3,7 @@ package io.walnut.node.kafka;
 import io.walnut.node.KafkaModule;
 import io.walnut.node.kafka.admin.AdminApis;
 import io.walnut.node.kafka.broker.Brokers;
+import io.walnut.node.kafka.fetch.DescribeProducersApi;
 import io.walnut.node.kafka.fetch.FetchApi;
 import io.walnut.node.kafka.fetch.ListOffsetsApi;
 import io.walnut.node.kafka.group.Groups;
@@ -28,14 +29,15 @@ public final class KafkaProtocol implements KafkaModule {
         opened.accept(brokers);
         Groups groups = new Groups(node.service(), node.cluster(), topics, node.config(), node.metrics());
         opened.accept(groups);
-        Apis apis = new Apis();
+        Apis apis = new Apis(node.service().catalog()::stateVersion);
         new AdminApis(node.service(), node.forwarded(), topics, brokers, node.config()).addTo(apis);
         DelayedRequestGuard guard =
                 addRecordApis(apis, node.service(), node.cluster().leadership(), topics, brokers);
         new TransactionAdminApi(node.service(), node.cluster(), topics).addTo(apis);
         groups.addTo(apis, brokers, guard);
 
-        opened.accept(KafkaPort.open(node.config(), apis, node.access(), node.metrics()));
+        opened.accept(KafkaPort.open(
+                node.config(), apis, node.access(), node.service().access()::catchUp, node.metrics()));
     }
 
     /** Adds the handlers that write and read records, which also run in the simulation. Returns the guard of their transactions. */
@@ -46,6 +48,7 @@ public final class KafkaProtocol implements KafkaModule {
         new FetchApi(service, topics, brokers).addTo(apis);
         new ListOffsetsApi(service, topics).addTo(apis);
         new ProducerIdApi(service).addTo(apis);
+        new DescribeProducersApi(service, topics).addTo(apis);
         new TransactionApi(service, topics, guard).addTo(apis);
         return guard;
     }

@@ -12,11 +12,13 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.logs.AccessTable;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.OpenTransaction;
+import io.walnut.wal.logs.ProducerInfo;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Extents;
@@ -288,6 +290,21 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     @Override
     public List<OpenTransaction> openTransactions(long logId) {
         return pages.index().openTransactions(logId);
+    }
+
+    @Override
+    public Optional<OpenTransaction> openTransaction(long logId, long producerId) {
+        return pages.index().openTransaction(logId, producerId);
+    }
+
+    @Override
+    public List<ProducerInfo> producers(long logId) {
+        return pages.index().producers(logId);
+    }
+
+    @Override
+    public AccessTable access() {
+        return pages.index().access();
     }
 
     @Override

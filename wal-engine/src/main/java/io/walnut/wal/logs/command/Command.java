@@ -11,8 +11,11 @@ import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.gaps.Compaction;
 import java.nio.ByteBuffer;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** A change of the named logs, stored in a WAL record. {@link CommandCodec} describes the encoding. */
@@ -406,8 +409,24 @@ public sealed interface Command {
         }
     }
 
-    /** Commits or aborts a transaction in all its logs. Repeating the last outcome is not an error. */
-    record EndTransaction(long timestampMs, String id, ProducerEpoch producer, boolean commit) implements Command {}
+    /**
+     * Commits or aborts a transaction in all its logs. Repeating the last outcome is not an error.
+     *
+     * @param newProducerId 0 to keep the producer's epoch. Otherwise the next epoch begins, as with {@link InitTransactions}, and the result
+     *     is {@code Result.Initialized}. An abort then needs no open transaction
+     */
+    record EndTransaction(long timestampMs, String id, ProducerEpoch producer, boolean commit, long newProducerId)
+            implements Command {
+
+        /** Keeps the epoch. */
+        public EndTransaction(long timestampMs, String id, ProducerEpoch producer, boolean commit) {
+            this(timestampMs, id, producer, commit, 0);
+        }
+
+        public boolean endsEpoch() {
+            return newProducerId != 0;
+        }
+    }
 
     /**
      * Aborts the transactions of these producers that have timed out, and forgets their ids that have been idle for {@code idleMs}. Which
@@ -467,6 +486,19 @@ public sealed interface Command {
         public static final long MAX_OFFSET = 1L << 60;
     }
 
+    /** See {@code AccessTable.change}. */
+    record ChangeAccess(SortedMap<String, String> changes) implements Command {
+        public ChangeAccess {
+            changes = Collections.unmodifiableSortedMap(new TreeMap<>(changes));
+        }
+
+        /** Leaves out the values, which may be derived from passwords. */
+        @Override
+        public String toString() {
+            return "ChangeAccess" + changes.keySet();
+        }
+    }
+
     /** The only version of the encoding so far. */
     int VERSION = 1;
 
@@ -488,6 +520,8 @@ public sealed interface Command {
             case Transaction transaction when AppendItem.needFlags(transaction.items()) -> 3;
             case Compact compact when !compact.compaction().holds().isEmpty() -> StateVersion.DELETE_HOLDS;
             case Compact compact when compact.lagMs() != Compact.ANY_LAG -> StateVersion.LAG_CHECKS;
+            case EndTransaction end when end.endsEpoch() -> StateVersion.EPOCH_PER_TRANSACTION;
+            case ChangeAccess _ -> StateVersion.ACCESS_TABLE;
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
             case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
             case Rewind _, Retain _, ForgetProducers _ -> 3;

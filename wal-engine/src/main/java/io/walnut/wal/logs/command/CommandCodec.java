@@ -82,6 +82,8 @@ import java.util.TreeMap;
  *  compact        | 1 | 47 | as 17 | holds u8 | (from i64 | to i64 | until i64) ... |
  *  pages          | 1 | 48 | changes i64 | (0 u8 | {@link PagedExtents} | fingerprint i64 | length u32 | page
  *                            or 1 u8 | {@link PagedExtents} | parts u32 | {@link ArchivedRange} ...) ... |
+ *  end epoch      | 1 | 49 | as 30 | new producer id i64
+ *  change access  | 1 | 50 | changes i64 | (key | value) ..., sorted by key
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -194,13 +196,19 @@ final class CommandCodec {
                         .producer(join.producer())
                         .ids(join.logIds())
                         .finish();
-            case Command.EndTransaction end ->
-                new FieldWriter(30)
+            case Command.EndTransaction end -> {
+                FieldWriter fields = new FieldWriter(end.endsEpoch() ? 49 : 30)
                         .i64(end.timestampMs())
                         .text(end.id())
                         .producer(end.producer())
-                        .flag(end.commit())
-                        .finish();
+                        .flag(end.commit());
+                yield (end.endsEpoch() ? fields.i64(end.newProducerId()) : fields).finish();
+            }
+            case Command.ChangeAccess access -> {
+                FieldWriter fields = new FieldWriter(50).i64(access.changes().size());
+                access.changes().forEach((key, value) -> fields.text(key).text(value));
+                yield fields.finish();
+            }
             case Command.ExpireTransactions(long timestampMs, long idleMs, List<Long> producerIds) ->
                 new FieldWriter(31)
                         .i64(timestampMs)

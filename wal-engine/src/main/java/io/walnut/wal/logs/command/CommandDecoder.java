@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.command;
 
+import io.walnut.wal.logs.AccessTable;
 import io.walnut.wal.logs.Bytes;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
@@ -42,6 +43,8 @@ import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 
 /** Decodes and checks what {@link CommandCodec} has encoded. */
 final class CommandDecoder {
@@ -198,8 +201,28 @@ final class CommandDecoder {
             case 39 -> new Command.ForgetDeletedLogs();
             case 40 -> new Command.SkipOffsets(first, bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64());
             case 48 -> pages(first, bytes);
+            case 49 ->
+                new Command.EndTransaction(
+                        first,
+                        transactionalId(bytes),
+                        producer(bytes),
+                        flag(bytes),
+                        positive("the new producer id", bytes.i64()));
+            case 50 -> access(first, bytes);
             default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };
+    }
+
+    private static Command access(long count, Bytes bytes) throws MalformedException {
+        SortedMap<String, String> changes = new TreeMap<>();
+        for (long left = count; left != 0; left--) {
+            String key = text("a key", bytes, 1, AccessTable.MAX_TEXT_BYTES);
+            if (!changes.isEmpty() && key.compareTo(changes.lastKey()) <= 0) {
+                throw new MalformedException("access command: the keys are not in ascending order");
+            }
+            changes.put(key, text("a value", bytes, 0, AccessTable.MAX_TEXT_BYTES));
+        }
+        return new Command.ChangeAccess(changes);
     }
 
     private static String transactionalId(Bytes bytes) throws MalformedException {

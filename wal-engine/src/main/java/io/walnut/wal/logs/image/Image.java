@@ -11,6 +11,7 @@ import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.TransactionInfo.Status;
 import io.walnut.wal.logs.archive.ArchivedRange;
@@ -34,6 +35,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
+import java.util.SortedMap;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +46,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | rewinds | files | layers | entries i32 | entry ...
- *  | from version 4: ids v | transactional id ... | packs | length v | {@code KeyState} | crc32c u32 over all before
+ *  | from version 4: ids v | transactional id ... | packs | length v | {@code KeyState}
+ *  | from version 5: access entries v | (key u16 + UTF-8 | value u16 + UTF-8) ... | crc32c u32 over all before
  *
  *  rewinds   count i32 | (from i64 | to i64) ...
  *  files     end LSN i64 | count i32 | (from LSN i64 | to LSN i64 | id i64 | blocks i32 | batches i64 | dead i64) ...
@@ -128,6 +131,11 @@ public final class Image {
         }
     }
 
+    /** The parts of an image behind the logs. */
+    @SuppressWarnings("ArrayRecordComponent") // never compared
+    public record Tables(
+            List<TransactionInfo> transactions, PackTable.Saved packs, byte[] keys, SortedMap<String, String> access) {}
+
     /** @param log a copy without pending removals, or null if the log has been deleted */
     record Entry(long id, @Nullable LogState log) {}
 
@@ -143,14 +151,7 @@ public final class Image {
     }
 
     /** Writes the entries one by one, without collecting their batches in memory. Returns about their length. */
-    static long write(
-            OutputStream target,
-            Header header,
-            Entries entries,
-            List<TransactionInfo> transactions,
-            PackTable.Saved packs,
-            byte[] keys)
-            throws IOException {
+    static long write(OutputStream target, Header header, Entries entries, Tables tables) throws IOException {
         int version = header.version() + 1;
         CRC32C crc = new CRC32C();
         DataOutputStream out =
@@ -186,10 +187,17 @@ public final class Image {
         write(out, entries, version);
         long entryBytes = out.size();
         if (version > 3) {
-            writeTransactions(out, transactions);
-            ImagePacks.write(out, packs, version);
-            putVarint(out, keys.length);
-            out.write(keys);
+            writeTransactions(out, tables.transactions);
+            ImagePacks.write(out, tables.packs, version);
+            putVarint(out, tables.keys.length);
+            out.write(tables.keys);
+        }
+        if (version > StateVersion.ACCESS_TABLE) {
+            putVarint(out, tables.access.size());
+            for (Map.Entry<String, String> entry : tables.access.entrySet()) {
+                putText(out, entry.getKey());
+                putText(out, entry.getValue());
+            }
         }
         out.flush(); // the checksum only includes bytes that have left the buffer
         out.writeInt((int) crc.getValue());

@@ -1,12 +1,10 @@
 package io.walnut.wal.logs.image;
 
-import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.image.ImageLayers.Layer;
 import io.walnut.wal.logs.index.IndexFile;
 import io.walnut.wal.logs.index.IndexFiles;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
-import io.walnut.wal.logs.state.PackTable;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -33,9 +31,7 @@ public final class ImageCapture implements AutoCloseable {
     private final ImageLayers.Plan plan;
     private final int logs;
     private final long neededLsn;
-    private final List<TransactionInfo> transactions;
-    private final PackTable.Saved packs;
-    private final byte[] keys;
+    private final Image.Tables tables;
 
     // Guarded by this.
     private final NavigableMap<Long, LogState> preserved = new TreeMap<>();
@@ -53,9 +49,7 @@ public final class ImageCapture implements AutoCloseable {
             IndexFiles files,
             ImageLayers.Plan plan,
             long neededLsn,
-            List<TransactionInfo> transactions,
-            PackTable.Saved packs,
-            byte[] keys) {
+            Image.Tables tables) {
         this.images = images;
         this.byId = byId;
         this.header = header;
@@ -63,9 +57,7 @@ public final class ImageCapture implements AutoCloseable {
         this.plan = plan;
         this.logs = byId.size();
         this.neededLsn = neededLsn;
-        this.transactions = transactions;
-        this.packs = packs;
-        this.keys = keys;
+        this.tables = tables;
     }
 
     /** Returns an LSN below which the captured state needs no record, or {@code LogStateMachine.NEEDS_NONE}. */
@@ -94,7 +86,7 @@ public final class ImageCapture implements AutoCloseable {
         Image.Header whole = header.withLayers(layers());
         Image.Entries entries = plan.added() == null ? entries(new LogIds()) : Image.Entries.NONE;
         try {
-            images.layers.imageWritten(Image.write(target, whole, entries, transactions, packs, keys));
+            images.layers.imageWritten(Image.write(target, whole, entries, tables));
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }

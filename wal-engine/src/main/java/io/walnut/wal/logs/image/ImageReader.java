@@ -21,6 +21,7 @@ import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.Varint;
 import io.walnut.wal.logs.archive.ArchivedRange;
@@ -75,6 +76,7 @@ public final class ImageReader {
             Consumer<TransactionInfo> transactions,
             Consumer<PackTable.Saved> packs,
             KeysTaker keys,
+            Consumer<Map<String, String>> access,
             Taker logs)
             throws IOException, MalformedException {
         ImageInput in = new ImageInput(source);
@@ -98,6 +100,10 @@ public final class ImageReader {
             if (version > 3) {
                 packs.accept(ImagePacks.readTable(in, version));
                 keys.take(readKeys(in));
+            }
+            for (long left = version > StateVersion.ACCESS_TABLE ? in.varint() : 0; left != 0; left--) {
+                access.accept(Map.of(
+                        new String(in.text(), StandardCharsets.UTF_8), new String(in.text(), StandardCharsets.UTF_8)));
             }
             int computed = in.checksum();
             int stored = in.i32();

@@ -1,11 +1,9 @@
 package io.walnut.wal.logs.image;
 
 import io.walnut.wal.logs.StateVersion;
-import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.index.IndexFiles;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
-import io.walnut.wal.logs.state.PackTable;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
@@ -16,16 +14,10 @@ public final class Images implements LogsById.Observer {
 
     /** Begins an image, which releases the pinned {@code files} when it is closed. Must not run at the same time as a command. */
     public ImageCapture capture(
-            LogsById byId,
-            Image.Header header,
-            IndexFiles files,
-            long neededLsn,
-            List<TransactionInfo> transactions,
-            PackTable.Saved packs,
-            byte[] keys) {
+            LogsById byId, Image.Header header, IndexFiles files, long neededLsn, Image.Tables tables) {
         ImageLayers.Plan plan =
                 header.version() >= StateVersion.INDEX_FILES ? layers.plan(byId.size()) : ImageLayers.Plan.ALL_LOGS;
-        var capture = new ImageCapture(this, byId, header, files, plan, neededLsn, transactions, packs, keys);
+        var capture = new ImageCapture(this, byId, header, files, plan, neededLsn, tables);
         captures.add(capture);
         return capture;
     }

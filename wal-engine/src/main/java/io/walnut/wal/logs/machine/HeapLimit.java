@@ -119,6 +119,7 @@ public record HeapLimit(long bytes) {
                             ? add(Kind.COMPACTED_RANGES)
                             : addExtras(index.byId.get(skip.logId()));
                 case Command.Compact compact -> compact(compact);
+                case Command.ChangeAccess _ -> null; // the table has a limit of its own
                 case Command.Seal _,
                         Command.Trim _,
                         Command.Delete _,

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.AccessTable;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.LiveOffsets;
@@ -12,6 +13,8 @@ import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.NewerCommandException;
 import io.walnut.wal.logs.NewerImageException;
 import io.walnut.wal.logs.OpenTransaction;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.ProducerInfo;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
@@ -102,6 +105,7 @@ public final class LogStateMachine implements LogSeries.Logs {
     private final NeededLsns needed = new NeededLsns();
     private final CursorCommands cursors = new CursorCommands(byId);
     private final AtomicLong batchesInHeap = new AtomicLong();
+    private final AccessTable access = new AccessTable();
     final TransactionTable transactions = new TransactionTable(this);
     private final KeyState keys = new KeyState(this);
     private final BatchCommands batches = new BatchCommands(this, needed, cursors, transactions, keys, batchesInHeap);
@@ -238,6 +242,10 @@ public final class LogStateMachine implements LogSeries.Logs {
                 case Command.EndTransaction end -> transactions.end(end, advanceTime(end.timestampMs()));
                 case Command.ExpireTransactions expire ->
                     transactions.expire(expire, advanceTime(expire.timestampMs()));
+                case Command.ChangeAccess change -> {
+                    access.change(change.changes());
+                    yield new Result.Appends(List.of());
+                }
                 case Command.Archive added -> archive.apply(added);
                 case Command.SweepPacks sweep -> {
                     archive.table.sweep(sweep);
@@ -677,7 +685,12 @@ public final class LogStateMachine implements LogSeries.Logs {
     public HeapUsage heapUsage() {
         return byId.heap
                 .usage(batchesInHeap(), transactions.heapUsage())
-                .plusLogBytes(archive.table.heapBytes() + archive.pages.heapBytes());
+                .plusLogBytes(archive.table.heapBytes() + archive.pages.heapBytes() + access.heapBytes());
+    }
+
+    /** Returns the users and ACLs. Only commands may change them. */
+    public AccessTable access() {
+        return access;
     }
 
     /** Returns what the index knows about archived records. */
@@ -880,10 +893,28 @@ public final class LogStateMachine implements LogSeries.Logs {
         return log == null ? OptionalLong.empty() : OptionalLong.of(log.stableOffset());
     }
 
+    /** Returns the producers that a log remembers, beginning with the one that was used least recently. */
+    public List<ProducerInfo> producers(long logId) {
+        LogState log = byId.get(logId);
+        return log == null
+                ? List.of()
+                : log.readProducers(producers -> producers.all().stream()
+                        .map(known -> new ProducerInfo(
+                                new ProducerEpoch(known.id, known.epoch),
+                                known.nextSequence,
+                                known.lastAppendMs() < 0 ? -1 : rewinds.visible(known.lastAppendMs())))
+                        .toList());
+    }
+
     /** Returns the open transactions that a log has joined. An aborted one leaves this list at the moment its records are removed. */
     public List<OpenTransaction> openTransactions(long logId) {
         LogState log = byId.get(logId);
         return log == null ? List.of() : log.openTransactions();
+    }
+
+    /** Returns one of the {@link #openTransactions}. */
+    public Optional<OpenTransaction> openTransaction(long logId, long producerId) {
+        return Optional.ofNullable(byId.get(logId)).map(log -> log.openTransaction(producerId));
     }
 
     /** Returns a transactional id, if it is known. */
@@ -1094,7 +1125,8 @@ public final class LogStateMachine implements LogSeries.Logs {
         IndexFiles pinned = pinFiles();
         var header =
                 new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn, List.of());
-        return images.capture(byId, header, pinned, neededLsn(), transactions.all(), archive.save(), keys.encode());
+        var tables = new Image.Tables(transactions.all(), archive.save(), keys.encode(), access.startingWith(""));
+        return images.capture(byId, header, pinned, neededLsn(), tables);
     }
 
     /** Returns the names of the index files that an image needs. Reads only its beginning, and does not verify its checksum. */
@@ -1115,7 +1147,12 @@ public final class LogStateMachine implements LogSeries.Logs {
         LogStateMachine index = new LogStateMachine();
         var inImage = new LogIds();
         Image.Header header = ImageReader.read(
-                source, index.transactions::put, index.archive::restore, index.keys::restore, (id, log) -> {
+                source,
+                index.transactions::put,
+                index.archive::restore,
+                index.keys::restore,
+                index.access::change,
+                (id, log) -> {
                     inImage.add(id);
                     index.restore(log);
                 });

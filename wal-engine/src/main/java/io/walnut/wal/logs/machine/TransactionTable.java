@@ -73,11 +73,15 @@ final class TransactionTable {
         if (known != null) {
             endInLogs(known, false);
         }
-        ProducerEpoch next = known == null || known.producer().epoch() >= ProducerEpoch.MAX_EPOCH
-                ? new ProducerEpoch(unusedProducerId(init.newProducerId()), 0)
-                : nextEpoch(known);
+        ProducerEpoch next = successor(known, init.newProducerId());
         put(new TransactionInfo(init.id(), next, expected, init.timeoutMs(), Status.EMPTY, nowMs, List.of()));
         return new Result.Initialized(next);
+    }
+
+    private ProducerEpoch successor(@Nullable TransactionInfo known, long newProducerId) {
+        return known == null || known.producer().epoch() >= ProducerEpoch.MAX_EPOCH
+                ? new ProducerEpoch(unusedProducerId(newProducerId), 0)
+                : nextEpoch(known);
     }
 
     private long unusedProducerId(long proposed) {
@@ -115,12 +119,24 @@ final class TransactionTable {
             var open = new OpenTransaction(known.producer(), OffsetRanges.NONE);
             added.forEach(
                     logId -> Objects.requireNonNull(index.byId.forChange(logId)).join(open));
-            put(known.with(Status.OPEN, known.status() == Status.OPEN ? known.sinceMs() : nowMs, all));
+            // A producer that uses its epoch has no reason to ask for it again.
+            ProducerEpoch previous = index.version() >= StateVersion.EPOCH_PER_TRANSACTION ? null : known.previous();
+            put(new TransactionInfo(
+                    known.id(),
+                    known.producer(),
+                    previous,
+                    known.timeoutMs(),
+                    Status.OPEN,
+                    known.status() == Status.OPEN ? known.sinceMs() : nowMs,
+                    all));
             return DONE;
         });
     }
 
     Result end(Command.EndTransaction end, long nowMs) {
+        if (end.endsEpoch()) {
+            return endEpoch(end, nowMs);
+        }
         TransactionInfo last = byId.get(end.id());
         if (index.version() >= StateVersion.TIMEOUT_RECOVERY
                 && !end.commit()
@@ -135,13 +151,37 @@ final class TransactionTable {
                 endInLogs(known, end.commit());
                 put(known.with(outcome, nowMs, List.of()));
             } else if (known.status() != outcome) {
-                return LogStateMachine.rejected(
-                        Reason.TRANSACTION_STATE,
-                        "cannot " + (end.commit() ? "commit" : "abort") + " a transaction that is "
-                                + known.status().name().toLowerCase(Locale.ROOT) + "; expected an open one");
+                return notOpen(known, end);
             }
             return DONE;
         });
+    }
+
+    /** A request that arrives after this one has the old epoch, so it cannot act on the producer's next transaction. */
+    private Result endEpoch(Command.EndTransaction end, long nowMs) {
+        Status outcome = end.commit() ? Status.COMMITTED : Status.ABORTED;
+        TransactionInfo last = byId.get(end.id());
+        if (last != null
+                && end.producer().equals(last.previous())
+                && (last.status() == Status.COMMITTED || last.status() == Status.ABORTED)) {
+            return last.status() == outcome ? new Result.Initialized(last.producer()) : notOpen(last, end);
+        }
+        return withCurrent(end.id(), end.producer(), known -> {
+            if (end.commit() && known.status() != Status.OPEN) {
+                return notOpen(known, end);
+            }
+            endInLogs(known, end.commit());
+            ProducerEpoch next = successor(known, end.newProducerId());
+            put(new TransactionInfo(known.id(), next, known.producer(), known.timeoutMs(), outcome, nowMs, List.of()));
+            return new Result.Initialized(next);
+        });
+    }
+
+    private static Result notOpen(TransactionInfo known, Command.EndTransaction end) {
+        return LogStateMachine.rejected(
+                Reason.TRANSACTION_STATE,
+                "cannot " + (end.commit() ? "commit" : "abort") + " a transaction that is "
+                        + known.status().name().toLowerCase(Locale.ROOT) + "; expected an open one");
     }
 
     Result expire(Command.ExpireTransactions expire, long nowMs) {

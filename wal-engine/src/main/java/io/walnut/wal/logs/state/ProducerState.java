@@ -88,6 +88,11 @@ public final class ProducerState {
         seenMs = NOT_SEEN;
     }
 
+    /** Returns the stored time of its last batch in this epoch, or -1. */
+    public long lastAppendMs() {
+        return window.isEmpty() ? -1 : window.getLast().timestampMs;
+    }
+
     /** Returns whether it could be forgotten, but nothing says since when it has been idle. */
     public boolean lacksTime() {
         return !isOpened() && window.isEmpty() && seenMs == NOT_SEEN;

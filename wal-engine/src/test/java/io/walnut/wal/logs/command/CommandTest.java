@@ -89,6 +89,12 @@ public class CommandTest {
                 new Command.SkipOffsets(1, 2, 3, 4, 5));
     }
 
+    public static final Map<String, Command> KINDS_FROM_49 = new TreeMap<>(Map.of(
+            "0131 0500000000000000 010074 0700000000000000 02000000 01 0800000000000000",
+                    new Command.EndTransaction(5, "t", PRODUCER, true, 8),
+            "0132 0200000000000000 010061 0000 010062 010076",
+                    new Command.ChangeAccess(new TreeMap<>(Map.of("b", "v", "a", "")))));
+
     private static final List<Command> ALL = List.of(
             new Command.Create(5, "a/b"),
             new Command.Seal("a/b", Command.ANY_LOG),
@@ -166,6 +172,16 @@ public class CommandTest {
             assertThat(hex(command)).isEqualTo(each.getKey().replace(" ", ""));
             assertThat(Command.decode(command.encode())).isEqualTo(command);
             assertThat(command.stateVersion()).isEqualTo(3);
+        }
+    }
+
+    @Test
+    void theKindsFrom49HaveTheBytesOfTheFormatAndNeedVersion4() throws Exception {
+        for (Map.Entry<String, Command> each : KINDS_FROM_49.entrySet()) {
+            Command command = each.getValue();
+            assertThat(hex(command)).isEqualTo(each.getKey().replace(" ", ""));
+            assertThat(Command.decode(command.encode())).isEqualTo(command);
+            assertThat(command.stateVersion()).isEqualTo(4);
         }
     }
 

@@ -15,6 +15,7 @@ import io.walnut.wal.logs.command.CommandTest;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -37,7 +38,8 @@ class LogsFuzzTest {
                             new AppendItem(1, 9, 3, 0, 2, -1, ByteBuffer.wrap(new byte[] {7, 8, 9})))));
 
     static Stream<byte[]> commands() {
-        return Stream.concat(COMMANDS.stream(), CommandTest.KINDS_FROM_22.values().stream())
+        return Stream.of(COMMANDS, CommandTest.KINDS_FROM_22.values(), CommandTest.KINDS_FROM_49.values())
+                .flatMap(Collection::stream)
                 .map(command -> command.encode().array());
     }
 

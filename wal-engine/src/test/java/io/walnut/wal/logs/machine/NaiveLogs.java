@@ -213,6 +213,7 @@ final class NaiveLogs {
                     Command.AdoptPacks _,
                     Command.ForgetDeletedLogs _,
                     Command.ChangePages _,
+                    Command.ChangeAccess _,
                     Command.SkipOffsets _,
                     Command.ExpireTransactions _ -> throw new IllegalArgumentException("not in this model: " + command);
             case Command.Expire(long timestampMs, List<Long> ids) -> expire(lsn, due(timestampMs, version < 3), ids);

@@ -10,6 +10,7 @@ import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.LogSeries;
@@ -21,6 +22,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
@@ -166,12 +168,13 @@ class TransactionTableTest {
     }
 
     @Test
-    void aRepeatedRequestForTheNextEpochSucceedsUntilAnotherInstanceStarts() throws Exception {
+    void aRepeatedRequestForTheNextEpochSucceedsUntilThatIsUsed() throws Exception {
         var second = new ProducerEpoch(7, 1);
         assertThat(logs.apply(init("t", FIRST))).isEqualTo(new Result.Initialized(second));
-        logs.apply(join(5, second));
         logs.restart();
         assertThat(logs.apply(init("t", FIRST))).isEqualTo(new Result.Initialized(second));
+        logs.apply(join(5, second));
+        assertThat(logs.refusal(init("t", FIRST))).isEqualTo(Reason.FENCED);
         assertThat(logs.index.openTransactions(1)).hasSize(1);
 
         logs.apply(init("t", null));
@@ -382,10 +385,47 @@ class TransactionTableTest {
         assertThat(logs.index.batchesInHeap()).isEqualTo(LogTransactions.MAX_RANGES);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void anEndThatBeginsAnEpochCanBeRepeatedButSparesTheNextTransaction(boolean commit) throws Exception {
+        var next = new ProducerEpoch(7, 1);
+        Command end = new Command.EndTransaction(5, "t", FIRST, commit, 8);
+        append(item(7, 0, 0).inTransaction());
+        assertThat(logs.apply(end)).isEqualTo(new Result.Initialized(next));
+        logs.restart();
+        assertThat(logs.apply(end)).isEqualTo(new Result.Initialized(next));
+        assertThat(logs.refusal(new Command.EndTransaction(5, "t", FIRST, !commit, 8)))
+                .isEqualTo(Reason.TRANSACTION_STATE);
+
+        logs.apply(join(5, next));
+        assertThat(append(item(7, 1, 0).inTransaction())).isNull();
+        assertThat(logs.refusal(end)).isEqualTo(Reason.FENCED);
+        assertThat(logs.refusal(join(5, FIRST))).isEqualTo(Reason.FENCED);
+        assertThat(append(item(7, 0, 1).inTransaction())).isEqualTo(Reason.FENCED);
+        assertThat(logs.index.transaction("t").orElseThrow().status()).isEqualTo(TransactionInfo.Status.OPEN);
+    }
+
+    @Test
+    void theEndOfTheLastEpochGivesANewProducerId() {
+        ProducerEpoch producer = FIRST;
+        ProducerEpoch last = producer;
+        while (producer.producerId() == FIRST.producerId()) {
+            last = producer;
+            producer = ((Result.Initialized) logs.apply(new Command.EndTransaction(5, "t", last, false, 8))).producer();
+        }
+        assertThat(last.epoch()).isEqualTo(ProducerEpoch.MAX_EPOCH);
+        assertThat(producer).isEqualTo(new ProducerEpoch(8, 0));
+        assertThat(logs.apply(new Command.EndTransaction(5, "t", last, false, 9)))
+                .isEqualTo(new Result.Initialized(producer));
+        assertThat(logs.refusal(new Command.EndTransaction(5, "t", producer, true, 9)))
+                .isEqualTo(Reason.TRANSACTION_STATE);
+    }
+
     @Test
     void theImageHasTheBytesOfTheFormat() throws Exception {
         append(item(7, 0, 0).inTransaction().withRecordTimes(new RecordTimes(3, false)));
         logs.apply(new Command.ConfigureSeries(new LogSeries("a", 1, 0), Map.of(), "x"));
+        logs.apply(new Command.ChangeAccess(new TreeMap<>(Map.of("k", "v"))));
         byte[] image = LogStateMachineModelTest.save(logs.index);
 
         String producer = "0000000000000007" + "00000000";
@@ -397,6 +437,7 @@ class TransactionTableTest {
                                 + "0000000178" // compaction lag, idempotency window and attributes
                                 + "01" + producer + "010001" // its open transactions
                                 + "01000174" + producer + "006401050101" // the transactional ids
-                                + "000000" + "00" + "00"); // the packs, the dropped pages and the keys
+                                + "000000" + "00" + "00" // the packs, the dropped pages and the keys
+                                + "01" + "00016b" + "000176"); // the access table
     }
 }

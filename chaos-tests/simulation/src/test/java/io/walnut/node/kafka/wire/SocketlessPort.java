@@ -12,6 +12,8 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.cluster.LeadershipView;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
 import org.apache.kafka.common.errors.ApiException;
@@ -28,12 +30,14 @@ import org.jspecify.annotations.NullUnmarked;
 /** Calls Kafka's handlers as {@link KafkaConnection} does. Requests and responses pass through their encodings. */
 @NullUnmarked
 public final class SocketlessPort {
-    private final Apis apis = new Apis();
+    private final Apis apis;
+    private final Map<String, ConnectionAttachment> attachments = new HashMap<>();
 
     /** Is never exhausted, because a wait for it would follow the real clock. */
     private final MemoryBudget memory = new MemoryBudget(Long.MAX_VALUE, new LongAdder());
 
     public SocketlessPort(NodeService service, LeadershipView leadership, NodeConfig config) {
+        apis = new Apis(service.catalog()::stateVersion);
         // Only a consumer with a rack needs the brokers.
         KafkaProtocol.addRecordApis(apis, service, leadership, new Topics(service, config), null);
     }
@@ -74,6 +78,7 @@ public final class SocketlessPort {
                             false,
                             mayBlock,
                             () -> false,
+                            attachments.computeIfAbsent(connection, _ -> new ConnectionAttachment()),
                             memory.newReservation(),
                             reserved,
                             buffers))

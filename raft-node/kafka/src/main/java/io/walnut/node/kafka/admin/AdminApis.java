@@ -10,13 +10,18 @@ import io.walnut.node.service.cluster.ForwardedCalls;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.requests.AlterConfigsRequest;
 import org.apache.kafka.common.requests.AlterPartitionReassignmentsRequest;
+import org.apache.kafka.common.requests.AlterUserScramCredentialsRequest;
+import org.apache.kafka.common.requests.CreateAclsRequest;
 import org.apache.kafka.common.requests.CreatePartitionsRequest;
 import org.apache.kafka.common.requests.CreateTopicsRequest;
+import org.apache.kafka.common.requests.DeleteAclsRequest;
 import org.apache.kafka.common.requests.DeleteRecordsRequest;
 import org.apache.kafka.common.requests.DeleteTopicsRequest;
+import org.apache.kafka.common.requests.DescribeAclsRequest;
 import org.apache.kafka.common.requests.DescribeClusterRequest;
 import org.apache.kafka.common.requests.DescribeConfigsRequest;
 import org.apache.kafka.common.requests.DescribeLogDirsRequest;
+import org.apache.kafka.common.requests.DescribeUserScramCredentialsRequest;
 import org.apache.kafka.common.requests.IncrementalAlterConfigsRequest;
 import org.apache.kafka.common.requests.ListPartitionReassignmentsRequest;
 import org.apache.kafka.common.requests.MetadataRequest;
@@ -31,6 +36,8 @@ public final class AdminApis {
     private final DescribeConfigsApi describeConfigs;
     private final AlterConfigsApi alterConfigs;
     private final ReassignmentApi reassignments;
+    private final AclApi acls;
+    private final ScramApi users;
 
     public AdminApis(NodeService service, ForwardedCalls forwarded, Topics topics, Brokers brokers, NodeConfig config) {
         LogCatalog logs = service.catalog();
@@ -53,12 +60,14 @@ public final class AdminApis {
         this.describeConfigs = new DescribeConfigsApi(logs, access, dynamic, schemas);
         this.alterConfigs = new AlterConfigsApi(logs, topics, access, dynamic, schemas);
         this.reassignments = new ReassignmentApi(logs, access, alterConfigs);
+        this.acls = new AclApi(service.access());
+        this.users = new ScramApi(service.access());
     }
 
     public void addTo(Apis apis) {
         apis.add(ApiKeys.METADATA, 0, 12, MetadataRequest.class, metadata::handle);
         apis.add(ApiKeys.DESCRIBE_CLUSTER, 0, 2, DescribeClusterRequest.class, cluster::describe);
-        apis.add(ApiKeys.DESCRIBE_LOG_DIRS, 1, 3, DescribeLogDirsRequest.class, cluster::describeLogDirs);
+        apis.add(ApiKeys.DESCRIBE_LOG_DIRS, 1, 5, DescribeLogDirsRequest.class, cluster::describeLogDirs);
         apis.add(
                 ApiKeys.LIST_PARTITION_REASSIGNMENTS,
                 0,
@@ -85,6 +94,18 @@ public final class AdminApis {
                 0,
                 AlterPartitionReassignmentsRequest.class,
                 reassignments::handle);
+        apis.add(ApiKeys.DESCRIBE_ACLS, 1, 3, DescribeAclsRequest.class, acls::describe);
+        leader.add(apis, ApiKeys.CREATE_ACLS, 1, 3, CreateAclsRequest.class, acls::create);
+        leader.add(apis, ApiKeys.DELETE_ACLS, 1, 3, DeleteAclsRequest.class, acls::delete);
+        apis.add(
+                ApiKeys.DESCRIBE_USER_SCRAM_CREDENTIALS,
+                0,
+                0,
+                DescribeUserScramCredentialsRequest.class,
+                users::describe);
+        leader.add(
+                apis, ApiKeys.ALTER_USER_SCRAM_CREDENTIALS, 0, 0, AlterUserScramCredentialsRequest.class, users::alter);
+        AbsentFeatures.addTo(apis);
         leader.serveFollowers();
     }
 }

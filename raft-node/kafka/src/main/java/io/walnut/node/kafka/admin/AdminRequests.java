@@ -39,24 +39,35 @@ final class AdminRequests {
         void run() throws ServiceException;
     }
 
+    /** A step that changes nothing. */
+    interface Query<T> {
+        T run() throws ServiceException;
+    }
+
     private AdminRequests() {}
 
     /** Counts a request towards the caller's quota. Delays it if necessary, as Kafka does. */
     static void admit(LogCatalog logs, CallContext call) throws ServiceException {
-        retry(() -> logs.admit(call));
+        boolean _ = retried(() -> {
+            logs.admit(call);
+            return true;
+        });
     }
 
     /** Waits for a read barrier, also through an election, because most clients do not retry these requests. */
     static void barrier(LogCatalog logs, CallContext call) throws ServiceException {
-        retry(() -> logs.barrier(call));
+        boolean _ = retried(() -> {
+            logs.barrier(call);
+            return true;
+        });
     }
 
-    private static void retry(Step step) throws ServiceException {
+    /** Repeats a query for a few seconds while it fails for a passing reason. */
+    static <T> T retried(Query<T> query) throws ServiceException {
         long deadlineNanos = System.nanoTime() + MAX_WAIT.toNanos();
         while (true) {
             try {
-                step.run();
-                return;
+                return query.run();
             } catch (ServiceException e) {
                 long pauseMs = e instanceof ServiceException.Overloaded quota ? quota.retryAfterMs : RETRY_MS;
                 if (!e.isRetryable() || TimeUnit.MILLISECONDS.toNanos(pauseMs) > deadlineNanos - System.nanoTime()) {

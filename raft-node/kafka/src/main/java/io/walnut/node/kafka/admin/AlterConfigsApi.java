@@ -3,10 +3,12 @@ package io.walnut.node.kafka.admin;
 import io.walnut.node.kafka.topic.StoredConfigs;
 import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.kafka.topic.Topics;
+import io.walnut.node.security.Scope;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -121,11 +123,29 @@ final class AlterConfigsApi {
                 alterTopic(call, asked);
                 return;
             }
-            locked(asked.name, () -> alterBrokerOrGroup(call, resource, asked));
+            CallContext permitted = authorize(call, resource);
+            try {
+                locked(asked.name, () -> alterBrokerOrGroup(permitted, resource, asked));
+            } catch (InvalidConfigurationException e) { // Kafka has another code for brokers
+                throw resource.type() == ConfigResource.Type.BROKER
+                        ? new InvalidRequestException(e.getMessage(), e)
+                        : e;
+            }
             if (resource.equals(DynamicConfigs.ALL_BROKERS) && !asked.validateOnly) {
-                applyDefaults(call);
+                applyDefaults(permitted);
             }
         });
+    }
+
+    private static CallContext authorize(CallContext call, ConfigResource resource) throws ServiceException {
+        boolean group = resource.type() == ConfigResource.Type.GROUP;
+        call.requireValidToken();
+        try {
+            return call.authorizedFor(ServiceOperation.CONFIGURE, group ? Scope.GROUPS + resource.name() : "");
+        } catch (ServiceException e) {
+            throw (group ? Errors.GROUP_AUTHORIZATION_FAILED : Errors.CLUSTER_AUTHORIZATION_FAILED)
+                    .exception(e.getMessage());
+        }
     }
 
     private void locked(String resource, AdminRequests.Step step) throws ServiceException {
@@ -139,6 +159,9 @@ final class AlterConfigsApi {
     }
 
     private void alterTopic(CallContext call, Alteration asked) throws ServiceException {
+        if (topics.find(asked.name).isEmpty()) {
+            call.authorize(ServiceOperation.ALTER, Topics.partitionLog(asked.name, 0));
+        }
         // A client that replaces all settings repeats those that it has read, which may be the strictest of any
         // partition.
         Set<String> named =
@@ -178,19 +201,34 @@ final class AlterConfigsApi {
 
     private void alterBrokerOrGroup(CallContext call, ConfigResource resource, Alteration asked)
             throws ServiceException {
-        AdminRequests.authorizeOnCluster(call, ServiceOperation.CHANGE_CLUSTER);
+
         Map<String, String> after = edited(schemas.forType(resource.type()), dynamic.get(resource), Map.of(), asked);
         Map<String, String> defaults = DynamicConfigs.asTopicConfigs(after);
         TopicConfigs.check(defaults); // otherwise no topic could be created
         if (resource.equals(DynamicConfigs.ALL_BROKERS)) {
             checkDefaults(defaults);
         }
+        checkCoordinators(resource, after);
         String attributes = StoredConfigs.encode(after);
         if (!asked.validateOnly) {
             dynamic.put(
                     call.withRequest(() -> resource.type() + " " + resource.name() + " " + after),
                     resource,
                     attributes);
+        }
+    }
+
+    private void checkCoordinators(ConfigResource resource, Map<String, String> configs) throws ServiceException {
+        var settings = new CoordinatorSettings(configs);
+        if (resource.type() == ConfigResource.Type.GROUP) {
+            dynamic.ofCoordinators().check(configs);
+        } else if (!settings.isEmpty()) {
+            if (!resource.isDefault()) {
+                throw new InvalidRequestException(
+                        "the settings of the coordinators are the same for all brokers; use --entity-default");
+            }
+            settings.check(Map.of());
+            logs.requireStateVersion(StateVersion.COORDINATOR_SETTINGS);
         }
     }
 
@@ -244,6 +282,10 @@ final class AlterConfigsApi {
                 throw new InvalidRequestException(
                         "the request changes " + edit.name + " twice; expected each setting once");
             }
+            if (edit.value == null && edit.operation != OpType.DELETE) {
+                throw new InvalidRequestException(
+                        "the value of " + edit.name + " is null; give it a value, or delete the setting");
+            }
             switch (edit.operation) {
                 case null ->
                     throw new InvalidRequestException(
@@ -263,6 +305,10 @@ final class AlterConfigsApi {
         ConfigSchema.Definition key = schema.changeable(edit.name);
         if (key.type() != ConfigDef.Type.LIST) {
             throw new InvalidConfigurationException(edit.name + " is not a list; use SET instead of " + edit.operation);
+        }
+        if (edit.operation == OpType.APPEND && "".equals(edit.value)) {
+            throw new InvalidConfigurationException(
+                    "the value to append to " + edit.name + " is empty; expected one or more items");
         }
         Set<String> items =
                 new LinkedHashSet<>(ConfigSchema.items(configs.getOrDefault(edit.name, key.defaultValue())));

@@ -7,6 +7,9 @@ import io.walnut.node.service.CallContext;
 import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
+import java.io.IOException;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +22,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.AclOperation;
 import org.apache.kafka.common.errors.MismatchedEndpointTypeException;
 import org.apache.kafka.common.errors.PolicyViolationException;
+import org.apache.kafka.common.errors.UnsupportedEndpointTypeException;
 import org.apache.kafka.common.message.DescribeClusterResponseData;
 import org.apache.kafka.common.message.DescribeClusterResponseData.DescribeClusterBroker;
 import org.apache.kafka.common.message.DescribeLogDirsResponseData;
@@ -26,6 +30,7 @@ import org.apache.kafka.common.message.DescribeLogDirsResponseData.DescribeLogDi
 import org.apache.kafka.common.message.DescribeLogDirsResponseData.DescribeLogDirsResult;
 import org.apache.kafka.common.message.DescribeLogDirsResponseData.DescribeLogDirsTopic;
 import org.apache.kafka.common.message.ListPartitionReassignmentsResponseData;
+import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.DescribeClusterRequest;
 import org.apache.kafka.common.requests.DescribeClusterResponse;
 import org.apache.kafka.common.requests.DescribeLogDirsRequest;
@@ -37,12 +42,12 @@ import org.apache.kafka.common.requests.MetadataResponse;
 /** Answers DescribeCluster, DescribeLogDirs and ListPartitionReassignments from this node's view. Thread-safe. */
 final class ClusterInfoApi {
     private static final Map<AclOperation, ServiceOperation> OPERATIONS = Map.of(
-            AclOperation.DESCRIBE, ServiceOperation.STATUS,
+            AclOperation.DESCRIBE, ServiceOperation.INSPECT,
             AclOperation.DESCRIBE_CONFIGS, ServiceOperation.STATUS,
             AclOperation.IDEMPOTENT_WRITE, ServiceOperation.STATUS,
             AclOperation.CREATE, ServiceOperation.CREATE, // on the empty name, which only a grant on all logs covers
-            AclOperation.ALTER, ServiceOperation.CHANGE_CLUSTER,
-            AclOperation.ALTER_CONFIGS, ServiceOperation.CHANGE_CLUSTER,
+            AclOperation.ALTER, ServiceOperation.CHANGE_ACCESS,
+            AclOperation.ALTER_CONFIGS, ServiceOperation.CONFIGURE,
             AclOperation.CLUSTER_ACTION, ServiceOperation.CHANGE_CLUSTER);
 
     private static final int PARTITION_BYTES = 200;
@@ -65,7 +70,12 @@ final class ClusterInfoApi {
 
     DescribeClusterResponse describe(KafkaRequest<DescribeClusterRequest> request) throws ServiceException {
         admit(request.call(), ServiceOperation.STATUS);
-        if (request.body().data().endpointType() != EndpointType.BROKER.id()) {
+        EndpointType type = EndpointType.fromId(request.body().data().endpointType());
+        if (type == EndpointType.UNKNOWN) {
+            throw new UnsupportedEndpointTypeException("the endpoint type "
+                    + request.body().data().endpointType() + " does not exist; ask for brokers (1)");
+        }
+        if (type != EndpointType.BROKER) {
             throw new MismatchedEndpointTypeException(
                     "Walnut has no separate controllers; connect with bootstrap.servers");
         }
@@ -97,7 +107,7 @@ final class ClusterInfoApi {
 
     /** Reports the size of each partition. Partitions that do not exist are left out, as in Kafka. */
     DescribeLogDirsResponse describeLogDirs(KafkaRequest<DescribeLogDirsRequest> request) throws ServiceException {
-        admit(request.call(), ServiceOperation.INSPECT_CLUSTER);
+        admit(request.call(), ServiceOperation.INSPECT);
         long count = partitions(request.body())
                 .limit(AdminRequests.MAX_DESCRIBED + 1)
                 .count();
@@ -119,6 +129,12 @@ final class ClusterInfoApi {
         var directory = new DescribeLogDirsResult()
                 .setLogDir(dataDirectory.toAbsolutePath().toString())
                 .setTopics(List.copyOf(sizes.values()));
+        try {
+            FileStore disk = Files.getFileStore(dataDirectory);
+            directory.setTotalBytes(disk.getTotalSpace()).setUsableBytes(disk.getUsableSpace());
+        } catch (IOException e) {
+            directory.setErrorCode(Errors.KAFKA_STORAGE_ERROR.code());
+        }
         return new DescribeLogDirsResponse(new DescribeLogDirsResponseData().setResults(List.of(directory)));
     }
 
@@ -128,8 +144,10 @@ final class ClusterInfoApi {
                         .flatMap(topic -> IntStream.range(0, topic.partitions())
                                 .mapToObj(index -> new TopicPartition(topic.name(), index)))
                 : request.data().topics().stream()
-                        .flatMap(topic ->
-                                topic.partitions().stream().map(index -> new TopicPartition(topic.topic(), index)));
+                        .flatMap(asked -> topics.find(asked.topic()).stream()
+                                .flatMap(topic -> asked.partitions().stream()
+                                        .filter(index -> index >= 0 && index < topic.partitions())
+                                        .map(index -> new TopicPartition(topic.name(), index))));
     }
 
     private void admit(CallContext call, ServiceOperation operation) throws ServiceException {

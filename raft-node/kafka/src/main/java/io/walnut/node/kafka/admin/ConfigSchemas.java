@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.common.config.ConfigDef.Range;
+import org.apache.kafka.common.config.ConfigException;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.config.TopicConfig;
 import org.apache.kafka.common.errors.InvalidRequestException;
@@ -15,7 +16,7 @@ import org.apache.kafka.server.config.ServerTopicConfigSynonyms;
 import org.apache.kafka.storage.internals.log.LogConfig;
 
 /** The settings that Kafka's clients can read and change. Those of topics have Kafka's own types and ranges. */
-record ConfigSchemas(ConfigSchema topic, ConfigSchema broker, ConfigSchema group) {
+record ConfigSchemas(ConfigSchema topic, ConfigSchema broker, ConfigSchema group, int largestBatchBytes) {
     /** These tune parts of Kafka that Walnut does not have. They are accepted so that provisioning scripts keep working. */
     private static final Map<String, Long> BROKER_TUNING = Map.of(
             "background.threads", 10L,
@@ -30,22 +31,13 @@ record ConfigSchemas(ConfigSchema topic, ConfigSchema broker, ConfigSchema group
     static ConfigSchemas of(NodeConfig config) {
         List<Definition> topic = topicKeys(config);
         List<Definition> group = List.of(
-                new Definition(
-                        "consumer.session.timeout.ms",
-                        ConfigDef.Type.INT,
-                        "45000",
-                        Range.between(45_000, 60_000),
-                        false),
-                new Definition(
-                        "consumer.heartbeat.interval.ms",
-                        ConfigDef.Type.INT,
-                        "5000",
-                        Range.between(5_000, 15_000),
-                        false));
+                new Definition("consumer.session.timeout.ms", ConfigDef.Type.INT, "45000", Range.atLeast(1), false),
+                new Definition("consumer.heartbeat.interval.ms", ConfigDef.Type.INT, "5000", Range.atLeast(1), false));
         return new ConfigSchemas(
                 new ConfigSchema("topic", topic),
                 new ConfigSchema("broker", brokerKeys(topic, config)),
-                new ConfigSchema("group", group));
+                new ConfigSchema("group", group),
+                config.largestBatchBytes());
     }
 
     ConfigSchema forType(ConfigResource.Type type) {
@@ -73,13 +65,27 @@ record ConfigSchemas(ConfigSchema topic, ConfigSchema broker, ConfigSchema group
                         key.name,
                         key.type,
                         ConfigDef.convertToString(defaults.getOrDefault(key.name, key.defaultValue), key.type),
-                        key.validator,
+                        key.name.equals(TopicConfig.MAX_MESSAGE_BYTES_CONFIG)
+                                ? atMost(config.largestBatchBytes())
+                                : key.validator,
                         false))
                 .toList();
     }
 
+    private static ConfigDef.Validator atMost(int largestBatchBytes) {
+        return (name, value) -> {
+            if ((int) value < 0 || (int) value > largestBatchBytes) {
+                throw new ConfigException(
+                        name,
+                        value,
+                        "expected 0 to " + largestBatchBytes
+                                + ", which is the largest batch that this cluster can store");
+            }
+        };
+    }
+
     private static List<Definition> brokerKeys(List<Definition> topicKeys, NodeConfig config) {
-        List<Definition> keys = new ArrayList<>();
+        List<Definition> keys = new ArrayList<>(CoordinatorSettings.definitions());
         for (Definition key : topicKeys) {
             String name = ServerTopicConfigSynonyms.TOPIC_CONFIG_SYNONYMS.get(key.name());
             if (name != null) {
@@ -95,6 +101,10 @@ record ConfigSchemas(ConfigSchema topic, ConfigSchema broker, ConfigSchema group
         keys.add(readOnly("num.partitions", ConfigDef.Type.INT, config.kafka().partitions()));
         keys.add(readOnly(
                 "default.replication.factor", ConfigDef.Type.INT, config.peers().size()));
+        keys.add(readOnly(
+                "producer.id.expiration.ms",
+                ConfigDef.Type.LONG,
+                config.heap().producerIdleTime().toMillis()));
         keys.add(readOnly("delete.topic.enable", ConfigDef.Type.BOOLEAN, true));
         keys.add(readOnly("broker.id", ConfigDef.Type.INT, BrokerIds.of(config.nodeId())));
         keys.add(readOnly("node.id", ConfigDef.Type.INT, BrokerIds.of(config.nodeId())));

@@ -70,8 +70,7 @@ final class DeleteRecordsApi {
 
     /** Returns the new start of the partition. */
     private long trim(CallContext call, String topic, int partition, long offset) throws ServiceException {
-        String name = topics.logName(topic, partition);
-        call.authorize(ServiceOperation.TRIM, name);
+        String name = topics.logName(call, ServiceOperation.TRIM, topic, partition);
         LogInfo log = logs.find(name).orElseThrow(Errors.UNKNOWN_TOPIC_OR_PARTITION::exception);
         if (TopicConfigs.onlyCompacts(TopicDeclaration.read(
                         logs, topics.find(topic).orElseThrow(Errors.UNKNOWN_TOPIC_OR_PARTITION::exception))

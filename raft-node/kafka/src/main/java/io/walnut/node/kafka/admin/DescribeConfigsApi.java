@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.config.TopicConfig;
 import org.apache.kafka.common.message.DescribeConfigsRequestData;
 import org.apache.kafka.common.message.DescribeConfigsRequestData.DescribeConfigsResource;
 import org.apache.kafka.common.message.DescribeConfigsResponseData;
@@ -74,8 +75,16 @@ final class DescribeConfigsApi {
                 .filter(key -> wanted == null || wanted.isEmpty() || wanted.contains(key.name()))
                 .filter(key -> !resource.equals(DynamicConfigs.ALL_BROKERS)
                         || overrides.getFirst().values.containsKey(key.name()))
-                .map(key -> entry(key, overrides, withSynonyms))
+                .map(key -> withinLimit(entry(key, overrides, withSynonyms)))
                 .toList();
+    }
+
+    /** Release 0.3.0 has stored any limit for batches, and the configuration may have changed since. */
+    private DescribeConfigsResourceResult withinLimit(DescribeConfigsResourceResult entry) {
+        return entry.name().equals(TopicConfig.MAX_MESSAGE_BYTES_CONFIG)
+                        && Integer.parseInt(entry.value()) > schemas.largestBatchBytes()
+                ? entry.setValue(Integer.toString(schemas.largestBatchBytes()))
+                : entry;
     }
 
     /** Returns the overrides in the order of their precedence. */
@@ -88,7 +97,11 @@ final class DescribeConfigsApi {
         }
         AdminRequests.authorizeOnCluster(call, ServiceOperation.STATUS);
         if (resource.type() == ConfigResource.Type.GROUP) {
-            return List.of(new Overrides(ConfigSource.GROUP_CONFIG, dynamic.get(resource)));
+            return List.of(
+                    new Overrides(ConfigSource.GROUP_CONFIG, dynamic.get(resource)),
+                    new Overrides(
+                            ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG,
+                            dynamic.ofCoordinators().groupDefaults()));
         }
         var shared = new Overrides(ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG, dynamic.get(DynamicConfigs.ALL_BROKERS));
         return resource.isDefault()

@@ -41,6 +41,11 @@ public final class DynamicConfigs {
         return get(new ConfigResource(ConfigResource.Type.GROUP, groupId));
     }
 
+    /** Returns the settings of the coordinators, as this node has applied them. Does not block. */
+    public CoordinatorSettings ofCoordinators() {
+        return new CoordinatorSettings(get(ALL_BROKERS));
+    }
+
     /** Returns the settings that topics inherit from the defaults of all brokers, as a new map. */
     Map<String, String> topicDefaults() {
         return asTopicConfigs(get(ALL_BROKERS));

@@ -11,7 +11,6 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.EnumMap;
 import java.util.Map;
-import java.util.function.BiFunction;
 import org.apache.kafka.common.errors.ApiException;
 import org.apache.kafka.common.errors.UnsupportedVersionException;
 import org.apache.kafka.common.protocol.ApiKeys;
@@ -35,8 +34,12 @@ final class LeaderDispatch {
     private final LogCatalog logs;
     private final Brokers brokers;
     private final ForwardedCalls forwarded;
-    private final Map<ApiKeys, BiFunction<CallContext, AbstractRequest, AbstractResponse>> changes =
-            new EnumMap<>(ApiKeys.class);
+    private final Map<ApiKeys, ChangeHandler<AbstractRequest>> changes = new EnumMap<>(ApiKeys.class);
+
+    /** Runs at the leader. An exception fails the whole request. */
+    interface ChangeHandler<T> {
+        AbstractResponse apply(CallContext call, T request) throws ServiceException;
+    }
 
     LeaderDispatch(LogCatalog logs, Brokers brokers, ForwardedCalls forwarded) {
         this.logs = logs;
@@ -46,12 +49,7 @@ final class LeaderDispatch {
 
     /** Adds a request whose handler runs at the leader, after a read barrier. */
     <T extends AbstractRequest> void add(
-            Apis apis,
-            ApiKeys key,
-            int minVersion,
-            int maxVersion,
-            Class<T> type,
-            BiFunction<CallContext, T, AbstractResponse> handler) {
+            Apis apis, ApiKeys key, int minVersion, int maxVersion, Class<T> type, ChangeHandler<T> handler) {
         changes.put(key, (call, request) -> handler.apply(call, type.cast(request)));
         apis.add(key, minVersion, maxVersion, type, request -> {
             try {
@@ -110,6 +108,8 @@ final class LeaderDispatch {
         }
         try {
             return handler.apply(call, change);
+        } catch (ServiceException e) {
+            return change.getErrorResponse(AdminRequests.error(e).exception());
         } catch (ApiException e) {
             return change.getErrorResponse(e);
         }

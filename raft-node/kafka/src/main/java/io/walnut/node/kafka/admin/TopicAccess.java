@@ -20,7 +20,6 @@ final class TopicAccess {
             AclOperation.WRITE, ServiceOperation.APPEND,
             AclOperation.CREATE, ServiceOperation.CREATE,
             AclOperation.DELETE, ServiceOperation.DELETE,
-            AclOperation.ALTER, ServiceOperation.CREATE, // in Kafka, it allows adding partitions
             AclOperation.DESCRIBE, ServiceOperation.DESCRIBE,
             AclOperation.DESCRIBE_CONFIGS, ServiceOperation.DESCRIBE,
             AclOperation.ALTER_CONFIGS, ServiceOperation.ALTER);
@@ -39,6 +38,9 @@ final class TopicAccess {
         if (!mayBePlain || !call.may(ServiceOperation.DESCRIBE, name)) {
             call.authorize(ServiceOperation.DESCRIBE, Topics.partitionLog(name, 0));
         }
+        if (topic.isEmpty()) {
+            Topics.refuseInternal(name);
+        }
         Topic found = topic.orElseThrow(() -> new UnknownTopicOrPartitionException("there is no topic '" + name + "'"));
         call.authorize(ServiceOperation.DESCRIBE, found.logName(0));
         return found;
@@ -52,12 +54,17 @@ final class TopicAccess {
     }
 
     Stream<Topic> visible(CallContext call) {
-        return call.caller().visible("").stream().flatMap(topics::list);
+        return call.caller().visible("").stream()
+                .flatMap(topics::list)
+                .filter(topic -> call.may(ServiceOperation.DESCRIBE, topic.logName(0)));
     }
 
     /** Returns Kafka's bit field of the operations that the caller may perform on partition 0. */
     static int authorizedOperations(CallContext call, Topic topic) {
-        return bits(OPERATIONS, call, topic.logName(0));
+        int grows = call.may(ServiceOperation.CREATE, Topics.partitionLog(topic.name(), topic.partitions()))
+                ? 1 << AclOperation.ALTER.code()
+                : 0;
+        return bits(OPERATIONS, call, topic.logName(0)) | grows;
     }
 
     static int bits(Map<AclOperation, ServiceOperation> operations, CallContext call, String log) {

@@ -101,6 +101,7 @@ final class TopicChangeApi {
             throw new TopicExistsException("Topic '" + name + "' already exists."); // scripts look for Kafka's words
         }
         org.apache.kafka.common.internals.Topic.validate(name);
+        Topics.refuseInternal(name);
         int count = partitionCount(asked);
         checkPartitions(count, 1);
         int factor = replicationFactor(asked);
@@ -154,6 +155,11 @@ final class TopicChangeApi {
             return topic.replicationFactor() == CreateTopicsRequest.NO_REPLICATION_FACTOR
                     ? 0
                     : ReassignmentApi.checkFactor(topic.replicationFactor());
+        }
+        if (topic.replicationFactor() != CreateTopicsRequest.NO_REPLICATION_FACTOR
+                || topic.numPartitions() != CreateTopicsRequest.NO_NUM_PARTITIONS) {
+            throw new InvalidRequestException(
+                    "found an assignment of replicas, expected -1 as the number of partitions and the replication factor");
         }
         for (int partition = 0; partition < topic.assignments().size(); partition++) {
             if (topic.assignments().find(partition) == null) {
@@ -222,8 +228,9 @@ final class TopicChangeApi {
             throw new InvalidRequestException("expected either the name or the id of a topic");
         }
         Topic topic = asked.name() == null ? access.require(call, asked.topicId()) : access.require(call, asked.name());
+        result.setName(topic.name());
         logs.delete(call.withRequest(() -> "partitions=" + topic.partitions()), topic.series());
-        result.setName(topic.name()).setTopicId(topic.id());
+        result.setTopicId(topic.id());
     }
 
     private static void checkPartitions(int count, int min) {

@@ -64,7 +64,9 @@ public final class ListOffsetsApi {
                         .contains(new TopicPartition(topic.name(), partition.partitionIndex()))) {
                     response.setErrorCode(Errors.INVALID_REQUEST.code());
                 } else if (partition.timestamp()
-                        < ListOffsetsRequest.MAX_TIMESTAMP) { // the offsets of Kafka's tiered storage
+                        < (request.body().version() >= 7
+                                ? ListOffsetsRequest.MAX_TIMESTAMP
+                                : ListOffsetsRequest.EARLIEST_TIMESTAMP)) { // the offsets of Kafka's tiered storage
                     response.setErrorCode(Errors.UNSUPPORTED_VERSION.code());
                 } else {
                     try {

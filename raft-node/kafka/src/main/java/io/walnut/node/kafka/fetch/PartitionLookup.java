@@ -7,7 +7,6 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
 import io.walnut.wal.logs.LogInfo;
 import java.util.Optional;
-import org.apache.kafka.common.errors.InvalidTopicException;
 import org.apache.kafka.common.errors.NotLeaderOrFollowerException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 
@@ -58,10 +57,8 @@ final class PartitionLookup {
     private Optional<LogInfo> findLocally(ServiceOperation operation, String topic, int partition)
             throws ServiceException {
         try {
-            String name = topics.logName(topic, partition);
-            call.authorize(operation, name);
-            return service.catalog().find(name);
-        } catch (InvalidTopicException | UnknownTopicOrPartitionException e) {
+            return service.catalog().find(topics.logName(call, operation, topic, partition));
+        } catch (UnknownTopicOrPartitionException e) {
             return Optional.empty();
         }
     }

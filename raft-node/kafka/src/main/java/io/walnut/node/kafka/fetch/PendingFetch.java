@@ -1,11 +1,11 @@
 package io.walnut.node.kafka.fetch;
 
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.kafka.fetch.FetchSession.FetchedPartition;
 import io.walnut.node.kafka.records.KafkaBatchWriter;
 import io.walnut.node.kafka.wire.KafkaErrors;
 import io.walnut.node.kafka.wire.KafkaRequest;
 import io.walnut.node.kafka.wire.ResponseRecords;
-import io.walnut.node.service.LogWatch;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ReadOperations;
 import io.walnut.node.service.ServiceException;
@@ -16,13 +16,12 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Objects;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.apache.kafka.common.IsolationLevel;
-import org.apache.kafka.common.message.FetchRequestData.FetchPartition;
-import org.apache.kafka.common.message.FetchRequestData.FetchTopic;
 import org.apache.kafka.common.message.FetchResponseData;
 import org.apache.kafka.common.message.FetchResponseData.FetchableTopicResponse;
 import org.apache.kafka.common.message.FetchResponseData.PartitionData;
@@ -61,8 +60,11 @@ final class PendingFetch {
     private final Environment environment;
     private final PartitionLookup lookup;
     private final int maxBytes;
-    private final List<Part> parts = new ArrayList<>();
-    private final FetchResponseData response = new FetchResponseData();
+    private final FetchSession session;
+
+    /** The partitions that this request has looked at. */
+    private final Map<FetchedPartition, Part> parts = new LinkedHashMap<>();
+
     private int bytes;
     private final long beganNanos;
     private long waitNanos;
@@ -80,8 +82,7 @@ final class PendingFetch {
     private Duration patience = Duration.ZERO;
 
     private static final class Part {
-        final String topic;
-        final FetchPartition wanted;
+        final FetchedPartition wanted;
         final PartitionData response;
         final ResponseRecords records = new ResponseRecords();
         long nextOffset;
@@ -92,71 +93,80 @@ final class PendingFetch {
         @Nullable
         LogInfo log;
 
-        Part(String topic, FetchPartition wanted) {
-            this.topic = topic;
+        Part(FetchedPartition wanted) {
             this.wanted = wanted;
-            this.nextOffset = wanted.fetchOffset();
-            this.response = FetchResponse.partitionResponse(wanted.partition(), Errors.NONE)
+            this.nextOffset = wanted.fetchOffset;
+            this.response = FetchResponse.partitionResponse(wanted.name.partition(), Errors.NONE)
                     .setRecords(MemoryRecords.EMPTY);
         }
     }
 
-    PendingFetch(KafkaRequest<FetchRequest> request, NodeService service, PartitionLookup lookup) {
+    PendingFetch(
+            KafkaRequest<FetchRequest> request, FetchSession session, NodeService service, PartitionLookup lookup) {
+        this.session = session;
         this.request = request;
         this.reads = service.reads();
         this.environment = service.environment();
         this.beganNanos = environment.nanoTime();
         this.lookup = lookup;
         this.maxBytes = Math.clamp(request.body().maxBytes(), 0, MAX_RESPONSE_BYTES);
-        for (FetchTopic topic : request.body().data().topics()) {
-            var ofTopic = new FetchableTopicResponse().setTopic(topic.topic());
-            response.responses().add(ofTopic);
-            for (FetchPartition partition : topic.partitions()) {
-                parts.add(new Part(topic.topic(), partition));
-                ofTopic.partitions().add(parts.getLast().response);
-            }
-        }
-        if (request.body().maxBytes() > MAX_RESPONSE_BYTES && !parts.isEmpty()) {
-            // The client does not expect this node's limit, and may always name its partitions in the same order.
-            Collections.rotate(parts, environment.random().nextInt(parts.size()));
-        }
     }
 
     FetchResponse complete() throws ServiceException {
         waitNanos = Math.min(
                 MAX_WAIT.toNanos(), TimeUnit.MILLISECONDS.toNanos(request.body().maxWait()));
-        collect();
-        if (needsMore()) {
-            try (LogWatch watch = reads.watch(
-                    parts.stream().map(part -> Objects.requireNonNull(part.log)).toList())) {
-                collect();
-                while (needsMore()) {
-                    if (waitsForArchive
-                            || watch.awaitChange(
-                                    Duration.ofNanos(Math.min(CHECK_INTERVAL.toNanos(), remainingNanos())))) {
-                        collect();
-                    }
-                }
+        boolean lookAgain = collect();
+        while (needsMore()) {
+            if (lookAgain
+                    || waitsForArchive
+                    || session.awaitChange(Duration.ofNanos(Math.min(CHECK_INTERVAL.toNanos(), remainingNanos())))) {
+                lookAgain = collect();
             }
         }
-        parts.stream()
+        parts.values().stream()
                 .filter(part -> part.endsInGap && part.response.errorCode() == Errors.NONE.code())
                 .forEach(this::markGap);
-        return FetchResponse.of(response);
+        return respond();
+    }
+
+    private Part part(FetchedPartition partition) {
+        return parts.computeIfAbsent(partition, Part::new);
+    }
+
+    /** The first response of a session has all partitions, and the later ones only those with news. */
+    private FetchResponse respond() {
+        boolean full = request.body().metadata().isFull();
+        Map<String, FetchableTopicResponse> topics = new LinkedHashMap<>();
+        for (FetchedPartition partition : full ? session.all() : parts.keySet()) {
+            Part part = part(partition);
+            if (partition.report(part.response) || full) {
+                topics.computeIfAbsent(partition.name.topic(), name -> new FetchableTopicResponse().setTopic(name))
+                        .partitions()
+                        .add(part.response);
+            }
+            if (part.nextOffset != partition.fetchOffset
+                    || part.response.errorCode() != Errors.NONE.code()
+                    || FetchResponse.isPreferredReplica(part.response)) {
+                session.served(partition);
+            }
+        }
+        return FetchResponse.of(
+                new FetchResponseData().setSessionId(session.id).setResponses(new ArrayList<>(topics.values())));
     }
 
     private void markGap(Part part) {
         if (request.body().version() >= GapMarker.FIRST_VERSION_THAT_HIDES_MARKERS) {
             part.records.add(GapMarker.atEnd(part.nextOffset));
         } else if (part.records.sizeInBytes() == 0) {
-            part.records.add(GapMarker.below(part.wanted.fetchOffset(), part.nextOffset));
+            part.records.add(GapMarker.below(part.wanted.fetchOffset, part.nextOffset));
         }
         part.response.setRecords(part.records);
     }
 
     /** Sends the consumer to another broker, without records. */
     FetchResponse redirect(int brokerId) {
-        for (Part part : parts) {
+        for (FetchedPartition partition : session.all()) {
+            Part part = part(partition);
             try {
                 LogInfo _ = locate(part); // consumers come back to have an offset out of range confirmed
                 part.response.setPreferredReadReplica(brokerId);
@@ -164,12 +174,12 @@ final class PendingFetch {
                 fail(part, KafkaErrors.of(e));
             }
         }
-        return FetchResponse.of(response);
+        return respond();
     }
 
     FetchResponse fail(Errors error) {
-        parts.forEach(part -> fail(part, error));
-        return FetchResponse.of(response);
+        session.all().forEach(partition -> fail(part(partition), error));
+        return respond();
     }
 
     private void fail(Part part, Errors error) {
@@ -193,11 +203,18 @@ final class PendingFetch {
                 && !request.blocksOthers();
     }
 
-    private void collect() throws ServiceException {
+    /** Looks at the partitions that are due. Returns whether it has begun to watch a log, which may have changed just before. */
+    private boolean collect() throws ServiceException {
         long startNanos = environment.nanoTime();
         patience = waitsForArchive ? ARCHIVE_PATIENCE : Duration.ZERO;
         waitsForArchive = false;
-        for (Part part : parts) {
+        List<FetchedPartition> due = session.due();
+        if (!session.lasts() && request.body().maxBytes() > MAX_RESPONSE_BYTES && !due.isEmpty()) {
+            // The client does not expect this node's limit, and may always name its partitions in the same order.
+            Collections.rotate(due, environment.random().nextInt(due.size()));
+        }
+        for (FetchedPartition partition : due) {
+            Part part = part(partition);
             throttled |= bytes > 0 && environment.nanoTime() - startNanos > MAX_READ_TIME.toNanos();
             try {
                 collect(part);
@@ -212,8 +229,8 @@ final class PendingFetch {
             } catch (IOException e) {
                 LOG.warn(
                         "topic={} partition={}: cannot serve a fetch: {}",
-                        part.topic,
-                        part.wanted.partition(),
+                        part.wanted.name.topic(),
+                        part.wanted.name.partition(),
                         e.getMessage());
                 fail(part, Errors.KAFKA_STORAGE_ERROR);
             }
@@ -222,10 +239,17 @@ final class PendingFetch {
         if (stale.isPresent()) {
             throw ServiceException.unavailable("this node " + stale.get());
         }
+        boolean lookAgain = false;
+        for (FetchedPartition partition : session.lasts() || needsMore() ? due : List.<FetchedPartition>of()) {
+            LogInfo log = part(partition).log;
+            lookAgain |= log != null && session.watch(partition, log.id());
+        }
+        return lookAgain;
     }
 
     private LogInfo locate(Part part) throws ServiceException {
-        LogInfo log = lookup.find(ServiceOperation.READ, part.topic, part.wanted.partition(), part.nextOffset);
+        LogInfo log = lookup.find(
+                ServiceOperation.READ, part.wanted.name.topic(), part.wanted.name.partition(), part.nextOffset);
         if (part.log != null && part.log.id() != log.id()) {
             throw ServiceException.deleted(log.name());
         }
@@ -262,12 +286,12 @@ final class PendingFetch {
                 return;
             }
         }
+        session.caughtUp(part.wanted, log.id());
     }
 
     /** Returns whether there is room for another page. Only the first batch of a response may exceed the client's limits. */
     private boolean addPage(Part part, LogInfo log, long toOffset) throws ServiceException, IOException {
-        int room =
-                Math.min(maxBytes - bytes, Math.max(0, part.wanted.partitionMaxBytes()) - part.records.sizeInBytes());
+        int room = Math.min(maxBytes - bytes, Math.max(0, part.wanted.maxBytes) - part.records.sizeInBytes());
         if (room <= 0 && bytes > 0) {
             return false;
         }
@@ -293,10 +317,7 @@ final class PendingFetch {
             }
             bytes += added;
             part.nextOffset = next;
-            // Any other gap needs no marker, because the next record moves the consumer over it.
-            part.endsInGap = request.body().version() >= GapMarker.FIRST_VERSION
-                    && next >= toOffset
-                    && page.compacted().skip(next - 1) >= next;
+            part.endsInGap = request.body().version() >= GapMarker.FIRST_VERSION && endsInGap(page, next, toOffset);
             if (part.endsInGap) {
                 // Well before the client's deadline, after which kafka-go ignores where a batch ends.
                 waitNanos = Math.min(
@@ -314,5 +335,10 @@ final class PendingFetch {
             borrowed.forEach(Runnable::run);
             request.responseMemory().resize(request.responseBuffers().heldBytes());
         }
+    }
+
+    /** Any other gap needs no marker, because the next record moves the consumer over it. */
+    private static boolean endsInGap(RecordPage page, long nextOffset, long toOffset) {
+        return nextOffset >= toOffset && page.compacted().skip(nextOffset - 1) >= nextOffset;
     }
 }

@@ -13,7 +13,6 @@ import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.errors.InvalidCommitOffsetSizeException;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.utils.Utils;
-import org.apache.kafka.coordinator.group.GroupCoordinatorConfig;
 import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
 import org.jspecify.annotations.Nullable;
 
@@ -76,7 +75,7 @@ final class CommitCheck {
         }
         // The coordinator checks this too, but only after it has created the group, which no record would then account
         // for.
-        if (metadata != null && metadata.length() > GroupCoordinatorConfig.OFFSET_METADATA_MAX_SIZE_DEFAULT) {
+        if (metadata != null && metadata.length() > coordinator.maxMetadataChars()) {
             return Errors.OFFSET_METADATA_TOO_LARGE;
         }
         // Each record repeats the names, so the batch can be a thousand times as large as the request.

@@ -12,6 +12,7 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.record.MalformedRecordException;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -63,6 +64,9 @@ final class EmbeddedCoordinator implements AutoCloseable {
     private final GroupLogLoader loader;
     private final GroupLogWriter writer;
     private final Metrics metrics = new Metrics();
+    private final DynamicConfigs settings;
+    private final Map<String, String> startedWith;
+    private final GroupCoordinatorConfig config;
     private final GroupCoordinator kafka;
 
     EmbeddedCoordinator(
@@ -75,16 +79,27 @@ final class EmbeddedCoordinator implements AutoCloseable {
         this.cursors = new CursorCopy(service, topics, lifetime, heap, log.maxBatchBytes());
         this.loader = new GroupLogLoader(log, topics, pending, this::loaded);
         this.writer = new GroupLogWriter(log, heap, pending, this::committed, lifetime::end);
-        this.kafka = start(loader, writer, new DynamicConfigs(service.catalog()), metrics);
+        this.settings = new DynamicConfigs(service.catalog());
+        this.startedWith = settings.ofCoordinators().ofGroups();
+        this.config = configure(startedWith);
+        this.kafka = start(loader, writer, config, settings, metrics);
         this.images = new TopicImages(
                 topics, service.coordinators()::catalogVersion, heap, log.writerEpoch(), kafka::onMetadataUpdate);
     }
 
+    private static GroupCoordinatorConfig configure(Map<String, String> changed) {
+        Map<String, Object> all = new HashMap<>(changed);
+        all.put(GroupCoordinatorConfig.GROUP_COORDINATOR_NUM_THREADS_CONFIG, 1);
+        all.put(GroupCoordinatorConfig.GROUP_COORDINATOR_NUM_BACKGROUND_THREADS_CONFIG, 1);
+        return GroupCoordinatorConfig.fromProps(all);
+    }
+
     private static GroupCoordinator start(
-            GroupLogLoader loader, GroupLogWriter writer, DynamicConfigs settings, Metrics metrics) {
-        var config = GroupCoordinatorConfig.fromProps(Map.of(
-                GroupCoordinatorConfig.GROUP_COORDINATOR_NUM_THREADS_CONFIG, 1,
-                GroupCoordinatorConfig.GROUP_COORDINATOR_NUM_BACKGROUND_THREADS_CONFIG, 1));
+            GroupLogLoader loader,
+            GroupLogWriter writer,
+            GroupCoordinatorConfig config,
+            DynamicConfigs settings,
+            Metrics metrics) {
         GroupCoordinator coordinator = new GroupCoordinatorService.Builder(0, config)
                 .withLoader(loader)
                 .withWriter(writer)
@@ -162,6 +177,9 @@ final class EmbeddedCoordinator implements AutoCloseable {
         if (log.isFenced()) {
             lifetime.end("its log has another writer or was deleted");
         }
+        if (!settings.ofCoordinators().ofGroups().equals(startedWith)) {
+            lifetime.end("its settings have changed");
+        }
         lifetime.check();
     }
 
@@ -213,6 +231,10 @@ final class EmbeddedCoordinator implements AutoCloseable {
 
     Collection<ExternalCursor> offsetsWithoutCursor() {
         return cursors.withoutCursor();
+    }
+
+    int maxMetadataChars() {
+        return config.offsetMetadataMaxSize();
     }
 
     int maxBatchBytes() {

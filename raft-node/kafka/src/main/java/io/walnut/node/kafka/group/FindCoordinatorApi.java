@@ -4,6 +4,7 @@ import io.walnut.node.kafka.broker.Brokers;
 import io.walnut.node.kafka.transaction.TransactionErrors;
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaRequest;
+import io.walnut.node.security.Scope;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
@@ -31,7 +32,7 @@ final class FindCoordinatorApi {
     }
 
     void addTo(Apis apis) {
-        apis.add(ApiKeys.FIND_COORDINATOR, 0, 4, FindCoordinatorRequest.class, this::find);
+        apis.add(ApiKeys.FIND_COORDINATOR, 0, 5, FindCoordinatorRequest.class, this::find);
     }
 
     private FindCoordinatorResponse find(KafkaRequest<FindCoordinatorRequest> request) {
@@ -62,7 +63,7 @@ final class FindCoordinatorApi {
         }
         try {
             // Describing a transaction needs less than using its id, and begins with this request too.
-            if (!call.may(ServiceOperation.DESCRIBE, "_kafka/transactions/" + key)) {
+            if (!call.may(ServiceOperation.DESCRIBE, Scope.TRANSACTIONAL_IDS + key)) {
                 transactions.authorize(call, key);
             }
             return Errors.NONE;

@@ -4,6 +4,7 @@ import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaErrors;
+import io.walnut.node.security.Scope;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.ServiceException;
@@ -32,7 +33,7 @@ final class GroupAccess {
 
     /** Returns the name of a group in the access file and the audit log. */
     static String resource(String group) {
-        return Groups.LOG_NAME + "/" + group;
+        return Scope.GROUPS + group;
     }
 
     /** Checks that the caller may be a member of a group and commit its offsets, and counts the request. */
@@ -68,7 +69,7 @@ final class GroupAccess {
         try {
             return topics.logName(topic, partition);
         } catch (InvalidTopicException | UnknownTopicOrPartitionException e) {
-            return Topics.partitionLog(topic, partition); // treated like any other partition that does not exist
+            return Topics.partitionLog(topic, 0); // the topic's permissions decide which error the caller gets
         }
     }
 

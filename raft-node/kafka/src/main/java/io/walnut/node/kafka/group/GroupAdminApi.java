@@ -48,6 +48,18 @@ import org.apache.kafka.coordinator.group.GroupCoordinator;
 
 /** Lists, describes and deletes groups, and deletes their offsets. */
 final class GroupAdminApi {
+    private static final Map<AclOperation, ServiceOperation> OPERATIONS = Map.of(
+            AclOperation.READ,
+            ServiceOperation.MOVE_CURSOR,
+            AclOperation.DELETE,
+            ServiceOperation.DELETE_GROUP,
+            AclOperation.DESCRIBE,
+            ServiceOperation.DESCRIBE,
+            AclOperation.DESCRIBE_CONFIGS,
+            ServiceOperation.DESCRIBE,
+            AclOperation.ALTER_CONFIGS,
+            ServiceOperation.CONFIGURE);
+
     private final Groups groups;
     private final GroupAccess access;
     private final LogCatalog catalog;
@@ -84,6 +96,9 @@ final class GroupAdminApi {
             EmbeddedCoordinator coordinator = groups.coordinator();
             ListGroupsResponseData all = coordinator.ask(
                     kafka -> kafka.listGroups(request.context(), request.body().data()));
+            if (call.may(ServiceOperation.INSPECT, "")) {
+                return new ListGroupsResponse(all);
+            }
             return new ListGroupsResponse(all.setGroups(all.groups().stream()
                     .filter(group -> call.may(ServiceOperation.DESCRIBE, GroupAccess.resource(group.groupId())))
                     .toList()));
@@ -146,9 +161,10 @@ final class GroupAdminApi {
 
     /** Returns what the caller may do with a group that it may describe, as a bit set. */
     private static int operations(CallContext call, String group) {
-        int consume = (1 << AclOperation.READ.code()) | (1 << AclOperation.DELETE.code());
-        return (1 << AclOperation.DESCRIBE.code())
-                | (call.may(ServiceOperation.MOVE_CURSOR, GroupAccess.resource(group)) ? consume : 0);
+        return OPERATIONS.entrySet().stream()
+                .filter(each -> call.may(each.getValue(), GroupAccess.resource(group)))
+                .mapToInt(each -> 1 << each.getKey().code())
+                .sum();
     }
 
     private DeleteGroupsResponse delete(KafkaRequest<DeleteGroupsRequest> request) throws ServiceException {
@@ -156,7 +172,7 @@ final class GroupAdminApi {
         var response = new DeleteGroupsResponseData();
         List<String> allowed = admit(
                 call,
-                ServiceOperation.REMOVE_CURSOR,
+                ServiceOperation.DELETE_GROUP,
                 request.body().data().groupsNames(),
                 (group, error) -> response.results()
                         .add(new DeletableGroupResult().setGroupId(group).setErrorCode(error.code())));
@@ -179,7 +195,8 @@ final class GroupAdminApi {
                         .flatMap(topic -> topic.partitions().stream()
                                 .map(partition -> Topics.partitionLog(topic.name(), partition.partitionIndex())))
                         .collect(Collectors.joining(" ")));
-        access.admitConsumer(call, data.groupId());
+        call.authorize(ServiceOperation.DELETE_GROUP, GroupAccess.resource(data.groupId()));
+        catalog.admit(call);
         Map<String, Topic> found =
                 access.findTopics(call, data.topics().stream().map(topic -> topic.name()));
         var response = new OffsetDeleteResponse.Builder();
@@ -239,6 +256,6 @@ final class GroupAdminApi {
             case NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE, UNKNOWN_SERVER_ERROR -> Code.OUTCOME_UNKNOWN;
             default -> Code.REFUSED;
         };
-        call.audit(ServiceOperation.REMOVE_CURSOR, GroupAccess.resource(group), failure);
+        call.audit(ServiceOperation.DELETE_GROUP, GroupAccess.resource(group), failure);
     }
 }

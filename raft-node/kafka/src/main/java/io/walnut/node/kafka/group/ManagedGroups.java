@@ -222,7 +222,7 @@ final class ManagedGroups implements KafkaGroups {
 
     @Override
     public void delete(CallContext call, String group) throws ServiceException {
-        call.authorize(ServiceOperation.REMOVE_CURSOR, GroupAccess.resource(group));
+        call.authorize(ServiceOperation.DELETE_GROUP, GroupAccess.resource(group));
         boolean _ = ask(
                 call,
                 true,

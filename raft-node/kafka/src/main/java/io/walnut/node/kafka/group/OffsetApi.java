@@ -120,7 +120,13 @@ final class OffsetApi {
             EmbeddedCoordinator coordinator, KafkaRequest<OffsetFetchRequest> request, OffsetFetchRequestGroup group)
             throws ServiceException {
         List<OffsetFetchRequestTopics> visible = new ArrayList<>();
+        Set<TopicPartition> committedAsNone = new HashSet<>();
         for (var topic : ask(coordinator, request, group).topics()) {
+            topic.partitions().stream()
+                    .filter(partition -> partition.errorCode() == Errors.NONE.code()
+                            && partition.committedOffset() == OffsetFetchResponse.INVALID_OFFSET)
+                    .forEach(partition ->
+                            committedAsNone.add(new TopicPartition(topic.name(), partition.partitionIndex())));
             visible.add(new OffsetFetchRequestTopics()
                     .setName(topic.name())
                     .setPartitionIndexes(topic.partitions().stream()
@@ -133,7 +139,8 @@ final class OffsetApi {
         for (var topic : result.topics()) {
             topic.partitions()
                     .removeIf(partition -> partition.errorCode() == Errors.NONE.code()
-                            && partition.committedOffset() == OffsetFetchResponse.INVALID_OFFSET);
+                            && partition.committedOffset() == OffsetFetchResponse.INVALID_OFFSET
+                            && !committedAsNone.contains(new TopicPartition(topic.name(), partition.partitionIndex())));
         }
         result.topics().removeIf(topic -> topic.partitions().isEmpty());
         return result;

@@ -3,6 +3,7 @@ package io.walnut.node.kafka.group;
 import static io.walnut.node.kafka.transaction.TransactionErrors.withTransactionErrors;
 
 import io.walnut.node.kafka.transaction.DelayedRequestGuard;
+import io.walnut.node.kafka.transaction.TransactionErrors;
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaRequest;
 import io.walnut.node.service.CallContext;
@@ -38,8 +39,8 @@ final class TransactionalOffsetApi {
     }
 
     void addTo(Apis apis) {
-        apis.add(ApiKeys.ADD_OFFSETS_TO_TXN, 0, 3, AddOffsetsToTxnRequest.class, withTransactionErrors(this::join));
-        apis.add(ApiKeys.TXN_OFFSET_COMMIT, 0, 3, TxnOffsetCommitRequest.class, withTransactionErrors(this::commit));
+        apis.add(ApiKeys.ADD_OFFSETS_TO_TXN, 0, 4, AddOffsetsToTxnRequest.class, withTransactionErrors(this::join));
+        apis.add(ApiKeys.TXN_OFFSET_COMMIT, 0, 5, TxnOffsetCommitRequest.class, withTransactionErrors(this::commit));
     }
 
     private AddOffsetsToTxnResponse join(KafkaRequest<AddOffsetsToTxnRequest> request) throws ServiceException {
@@ -59,7 +60,6 @@ final class TransactionalOffsetApi {
         CallContext call = request.call();
         authorize(call, data.transactionalId(), data.groupId());
         EmbeddedCoordinator coordinator = groups.coordinator();
-        verify(call, data.transactionalId(), producer).maybeThrow();
         var response = TxnOffsetCommitResponse.newBuilder(false);
         var offsets = new CommitCheck(
                 access,
@@ -77,8 +77,21 @@ final class TransactionalOffsetApi {
         }
         data.topics().removeIf(topic -> topic.partitions().isEmpty());
         data.topics().forEach(topic -> topic.setTopicId(offsets.topicId(topic.name())));
-        if (!data.topics().isEmpty()) {
+        Errors refusal = verify(call, data.transactionalId(), producer);
+        if (refusal != Errors.NONE) {
+            response.merge(TxnOffsetCommitRequest.getErrorResponse(data, refusal));
+        } else if (!data.topics().isEmpty()) {
             try (var _ = guard.enter(request, data.transactionalId(), producer)) {
+                if (!transactions.hasJoined(Groups.LOG_NAME, producer)) {
+                    if (!DelayedRequestGuard.joinsImplicitly(request.body())) {
+                        // The state machine would refuse the offsets as well, but only after the coordinator has
+                        // created the group.
+                        Errors error = TransactionErrors.notJoined(request.body());
+                        return response.merge(TxnOffsetCommitRequest.getErrorResponse(data, error))
+                                .build();
+                    }
+                    transactions.joinInternal(call, data.transactionalId(), producer, Groups.LOG_NAME);
+                }
                 response.merge(coordinator.commitInTransaction(request.context(), data));
             }
         }

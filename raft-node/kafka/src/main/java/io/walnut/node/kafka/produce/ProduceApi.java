@@ -1,6 +1,8 @@
 package io.walnut.node.kafka.produce;
 
+import com.google.common.math.LongMath;
 import io.walnut.node.kafka.records.KafkaBatchReader;
+import io.walnut.node.kafka.topic.ProduceSettings;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.kafka.transaction.DelayedRequestGuard;
 import io.walnut.node.kafka.wire.Apis;
@@ -20,9 +22,11 @@ import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.command.Command;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.apache.kafka.common.InvalidRecordException;
@@ -57,6 +61,8 @@ public final class ProduceApi {
     /** The largest batch of librdkafka, by default. */
     private static final int MAX_RECORD_ERRORS = 10_000;
 
+    private static final String OVERDUE = "the earlier batches of this request have taken too long; try again";
+
     private final NodeService service;
     private final Topics topics;
     private final DelayedRequestGuard guard;
@@ -73,7 +79,7 @@ public final class ProduceApi {
 
     public void addTo(Apis apis) {
         // Only 3 and later are accepted, but librdkafka before 2.11 does not compress unless it sees 0.
-        apis.addPipelined(ApiKeys.PRODUCE, 0, 11, ProduceRequest.class, this::produce);
+        apis.addPipelined(ApiKeys.PRODUCE, 0, 12, ProduceRequest.class, this::produce);
     }
 
     private CompletableFuture<Optional<AbstractResponse>> produce(KafkaRequest<ProduceRequest> request) {
@@ -132,13 +138,19 @@ public final class ProduceApi {
             long startNanos,
             PartitionProduceResponse response)
             throws ServiceException {
-        String log = topics.logName(topic, partition.index());
-        request.call().authorize(ServiceOperation.APPEND, log);
+        if (isTransactional(partition.records())) {
+            authorizeId(request);
+        }
+        String log = topics.logName(request.call(), ServiceOperation.APPEND, topic, partition.index());
         ByteBuffer bytes = singleBatch(request.body().version(), partition.records());
         DefaultRecordBatch header = KafkaBatchReader.header(bytes);
         long connection = Long.parseLong(request.context().connectionId);
+        // A log keeps the producer of an open transaction, and here each transaction has an epoch of its own.
+        boolean beginsAtZero = header.isTransactional()
+                && DelayedRequestGuard.joinsImplicitly(request.body())
+                && service.transactions().canEndEpochs();
         // First, so that no later batch overtakes a refused one.
-        NewBatch.Stamp stamp = stamp(log, header, connection);
+        NewBatch.Stamp stamp = stamp(log, header, connection, beginsAtZero);
         var settings = topics.produceSettings(topic);
         if (bytes.remaining() > settings.maxMessageBytes()) {
             throw new RecordTooLargeException("the batch has " + bytes.remaining()
@@ -149,7 +161,7 @@ public final class ProduceApi {
             throw new WouldBlockException();
         }
         if (header.isTransactional()) {
-            authorizeTransaction(request, header.producerId());
+            requireProducerOfId(request, header.producerId());
         }
         NewBatch batch = new NewBatch(
                 log,
@@ -160,17 +172,22 @@ public final class ProduceApi {
                 OptionalLong.empty(),
                 Command.NO_EPOCH,
                 "",
-                (policy, maxBytes) -> new KafkaBatchReader(
-                        bytes,
-                        new KafkaBatchReader.Rules(!settings.logAppendTime(), policy.compactByKey(), maxBytes),
-                        index -> markInvalid(response, index)),
+                (policy, maxBytes) -> checkTimes(
+                        new KafkaBatchReader(
+                                bytes,
+                                new KafkaBatchReader.Rules(!settings.logAppendTime(), policy.compactByKey(), maxBytes),
+                                index -> markInvalid(response, index)),
+                        settings,
+                        response),
                 NewBatch.Keys.NONE);
         long startOffset = service.catalog().find(log).map(LogInfo::startOffset).orElse(0L);
         return appendInTurn(request, batch, startNanos).handle((receipt, failure) -> {
             if (failure != null) {
                 ServiceException cause = ServiceException.from(failure);
-                errors.report(batch, cause, response);
-                unknown.failed(batch, connection, cause, response);
+                errors.report(batch, request.body().version(), cause, response);
+                if (!beginsAtZero) {
+                    unknown.failed(batch, connection, cause, response);
+                }
                 return response;
             }
             unknown.appended(batch);
@@ -180,6 +197,25 @@ public final class ProduceApi {
         });
     }
 
+    /** Sets the error itself, because the service layer has no code for it. */
+    private KafkaBatchReader checkTimes(
+            KafkaBatchReader batch, ProduceSettings settings, PartitionProduceResponse response)
+            throws ServiceException {
+        if (settings.limitsTimes()) {
+            long nowMs = service.environment().millis();
+            List<Integer> outside = batch.recordsOutside(
+                    nowMs - settings.maxPastMs(), LongMath.saturatedAdd(nowMs, settings.maxFutureMs()));
+            if (!outside.isEmpty()) {
+                outside.forEach(index -> markInvalid(response, index));
+                response.setErrorCode(Errors.INVALID_TIMESTAMP.code());
+                throw ServiceException.invalid(
+                        "record " + (outside.getFirst() + 1)
+                                + " of the batch has a time that is too far from the node's clock; expected one within the topic's message.timestamp.before.max.ms and message.timestamp.after.max.ms");
+            }
+        }
+        return batch;
+    }
+
     /** Lets the producer tell the invalid records of a refused batch from those that it can send again. */
     private static void markInvalid(PartitionProduceResponse response, int index) {
         if (response.recordErrors().size() < MAX_RECORD_ERRORS) {
@@ -187,16 +223,18 @@ public final class ProduceApi {
         }
     }
 
-    private void authorizeTransaction(KafkaRequest<ProduceRequest> request, long producerId) throws ServiceException {
+    private static boolean isTransactional(@Nullable BaseRecords sent) {
+        return sent instanceof MemoryRecords records && KafkaBatchReader.isTransactional(records.buffer());
+    }
+
+    private void authorizeId(KafkaRequest<ProduceRequest> request) throws ServiceException {
         String id = request.body().transactionalId();
         if (id == null) {
             throw new TransactionalIdAuthorizationException(
                     "the batch is transactional, but the request has no transactional id");
         }
         try {
-            service.transactions().authorizeBatch(request.call(), id, producerId);
-        } catch (ServiceException.Rejected e) {
-            throw new InvalidPidMappingException(e.getMessage());
+            service.transactions().authorize(request.call(), id);
         } catch (ServiceException e) {
             if (e.code() == ServiceException.Code.PERMISSION_DENIED) {
                 throw new TransactionalIdAuthorizationException(e.getMessage());
@@ -205,13 +243,53 @@ public final class ProduceApi {
         }
     }
 
+    private void requireProducerOfId(KafkaRequest<ProduceRequest> request, long producerId) throws ServiceException {
+        try {
+            service.transactions().authorizeBatch(request.call(), request.body().transactionalId(), producerId);
+        } catch (ServiceException.Rejected e) {
+            throw new InvalidPidMappingException(e.getMessage());
+        }
+    }
+
     private CompletableFuture<AppendReceipt> appendInTurn(
             KafkaRequest<ProduceRequest> request, NewBatch batch, long startNanos) {
         try (var _ = takeTurn(request, batch)) {
+            joinImplicitly(request, batch, startNanos);
             return appendWhenAdmitted(request, batch, startNanos);
         } catch (ServiceException e) {
             return CompletableFuture.failedFuture(e);
         }
+    }
+
+    /** All partitions of the request join in one entry, so that the others need not wait for one each. */
+    private void joinImplicitly(KafkaRequest<ProduceRequest> request, NewBatch batch, long startNanos)
+            throws ServiceException {
+        NewBatch.Stamp stamp = batch.producer();
+        if (stamp == null || !stamp.transactional() || !DelayedRequestGuard.joinsImplicitly(request.body())) {
+            return;
+        }
+        var producer = new ProducerEpoch(stamp.producerId(), stamp.epoch());
+        if (!service.transactions().hasJoined(batch.log(), producer)) {
+            if (isOverdue(request, startNanos)) {
+                throw ServiceException.of(ServiceException.Code.OVERLOADED, OVERDUE);
+            }
+            service.transactions()
+                    .join(request.call(), request.body().transactionalId(), producer, logsToJoin(request, batch.log()));
+        }
+    }
+
+    /** Leaves out the other logs that are missing or forbidden, so that only their own batches fail. */
+    private List<String> logsToJoin(KafkaRequest<ProduceRequest> request, String needed) {
+        Set<String> logs = new LinkedHashSet<>(List.of(needed));
+        for (TopicProduceData data : request.body().data().topicData()) {
+            topics.find(data.name())
+                    .ifPresent(topic -> data.partitionData().stream()
+                            .filter(partition -> partition.index() >= 0 && partition.index() < topic.partitions())
+                            .map(partition -> topic.logName(partition.index()))
+                            .filter(log -> request.call().may(ServiceOperation.APPEND, log))
+                            .forEach(logs::add));
+        }
+        return List.copyOf(logs);
     }
 
     private DelayedRequestGuard.ProducerTurn takeTurn(KafkaRequest<ProduceRequest> request, NewBatch batch)
@@ -234,7 +312,7 @@ public final class ProduceApi {
                     .filter(result -> overload(result) == null)
                     .orElseThrow(WouldBlockException::new);
         }
-        String reason = "the earlier batches of this request have taken too long; try again";
+        String reason = OVERDUE;
         while (!isOverdue(request, startNanos)) {
             CompletableFuture<AppendReceipt> result = service.appends().append(request.call(), batch);
             ServiceException.Overloaded busy = overload(result);
@@ -280,7 +358,8 @@ public final class ProduceApi {
         return records.buffer();
     }
 
-    private NewBatch.@Nullable Stamp stamp(String log, DefaultRecordBatch batch, long connection) {
+    private NewBatch.@Nullable Stamp stamp(
+            String log, DefaultRecordBatch batch, long connection, boolean beginsAtZero) {
         if (!batch.hasProducerId() && !batch.isTransactional()) {
             return null;
         }
@@ -298,7 +377,9 @@ public final class ProduceApi {
                 sequence,
                 OptionalLong.empty(),
                 batch.isTransactional(),
-                unknown.mayBeFirst(log, batch.producerId(), batch.producerEpoch(), sequence, position, connection));
+                !beginsAtZero
+                        && unknown.mayBeFirst(
+                                log, batch.producerId(), batch.producerEpoch(), sequence, position, connection));
     }
 
     /** Kafka's sequences wrap at 2^31. Returns the sequence nearest to the expected one that has these low bits. */

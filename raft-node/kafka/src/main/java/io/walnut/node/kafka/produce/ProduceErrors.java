@@ -15,15 +15,18 @@ final class ProduceErrors {
         this.catalog = catalog;
     }
 
-    void report(NewBatch batch, ServiceException failure, PartitionProduceResponse response) {
-        response.setErrorCode(errorOf(batch.log(), failure).code()).setErrorMessage(failure.getMessage());
+    void report(NewBatch batch, short version, ServiceException failure, PartitionProduceResponse response) {
+        if (response.errorCode() == Errors.NONE.code()) {
+            response.setErrorCode(errorOf(batch.log(), version, failure).code());
+        }
+        response.setErrorMessage(failure.getMessage());
     }
 
-    private Errors errorOf(String log, ServiceException failure) {
+    private Errors errorOf(String log, short version, ServiceException failure) {
         if (failure instanceof ServiceException.Rejected rejected) {
             return switch (rejected.reason) {
                 case UNKNOWN_TRANSACTION -> Errors.INVALID_PRODUCER_ID_MAPPING;
-                case TRANSACTION_STATE -> Errors.INVALID_TXN_STATE;
+                case TRANSACTION_STATE -> version >= 11 ? Errors.TRANSACTION_ABORTABLE : Errors.INVALID_TXN_STATE;
                 // Kafka's producers have no writer epoch, so a new producer epoch would not help.
                 case FENCED ->
                     catalog.find(log)

@@ -9,7 +9,9 @@ import io.walnut.wal.record.BatchWriter;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.IntConsumer;
 import java.util.zip.CRC32C;
 import org.apache.kafka.common.errors.UnsupportedCompressionTypeException;
@@ -40,7 +42,9 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
     private static final int USUAL_RATIO = 3;
 
     private static final int ATTRIBUTES_AT = 21;
+    private static final int MAGIC_AT = 16;
     private static final int CODEC_MASK = 7;
+    private static final int TRANSACTIONAL_MASK = 16;
     private static final long SNAPPY_MAGIC = 0x82534E4150505900L;
     private static final int SNAPPY_HEADER_BYTES = 16;
 
@@ -92,6 +96,13 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
     /** Returns a view of the first batch in a buffer, which must have the current format. */
     public static DefaultRecordBatch header(ByteBuffer bytes) {
         return (DefaultRecordBatch) MemoryRecords.readableRecords(bytes.slice()).firstBatch();
+    }
+
+    /** Returns whether a buffer begins with the header of a transactional batch. Accepts any bytes. */
+    public static boolean isTransactional(ByteBuffer bytes) {
+        return bytes.remaining() >= DefaultRecordBatch.RECORD_BATCH_OVERHEAD
+                && bytes.get(bytes.position() + MAGIC_AT) == RecordBatch.MAGIC_VALUE_V2
+                && (bytes.getShort(bytes.position() + ATTRIBUTES_AT) & TRANSACTIONAL_MASK) != 0;
     }
 
     /** Returns whether a batch names a codec. Unlike Kafka's method, this accepts an unknown one. */
@@ -146,6 +157,22 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
         // Last, so that the new checksum cannot cover bytes that were altered after this check.
         requireChecksum();
         return new PlainBatch(records, (int) crc.getValue());
+    }
+
+    /** Returns the indexes of the records whose times are outside a range. A record without a time passes. */
+    public List<Integer> recordsOutside(long earliestMs, long latestMs) throws ServiceException {
+        var record = new KafkaRecordParser(uncompressed());
+        requireChecksum();
+        List<Integer> outside = new ArrayList<>();
+        while (record.next()) {
+            long timeMs = timeMs(record);
+            if (timeMs != BatchWriter.BATCH_TIME
+                    && timeMs != RecordBatch.NO_TIMESTAMP
+                    && (timeMs < earliestMs || timeMs > latestMs)) {
+                outside.add(record.count() - 1);
+            }
+        }
+        return outside;
     }
 
     private void requireChecksum() throws ServiceException {
@@ -215,7 +242,7 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
         if (length < 0 || length > maxBytes) {
             throw ServiceException.tooLarge(
                     "the records of the batch exceed " + maxBytes
-                            + " bytes without compression (limits.batch-size): send smaller batches, or raise the limit on all nodes");
+                            + " bytes without compression, which is the most that this cluster can store at once: send smaller batches");
         }
     }
 

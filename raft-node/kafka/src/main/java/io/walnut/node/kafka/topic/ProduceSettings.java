@@ -7,19 +7,27 @@ import org.apache.kafka.common.config.TopicConfig;
  * The settings of a topic that apply to batches from Kafka's producers.
  *
  * @param logAppendTime whether records get the time of their append instead of the producer's
- * @param maxMessageBytes the limit for a batch as the producer has sent it; {@link Integer#MAX_VALUE} if the topic has none of its own
+ * @param maxMessageBytes the limit for a batch as the producer has sent it
+ * @param maxPastMs how far the time of a record may lie in the past
  */
-public record ProduceSettings(boolean logAppendTime, int maxMessageBytes) {
-    static final ProduceSettings DEFAULT = new ProduceSettings(false, Integer.MAX_VALUE);
+public record ProduceSettings(boolean logAppendTime, int maxMessageBytes, long maxPastMs, long maxFutureMs) {
 
-    static ProduceSettings of(String attributes) {
-        if (!attributes.contains("message.")) { // a part of both names; saves decoding for each request
-            return DEFAULT;
-        }
-        Map<String, String> stored = StoredConfigs.decode(attributes);
-        String maxBytes = stored.get(TopicConfig.MAX_MESSAGE_BYTES_CONFIG);
+    static ProduceSettings of(String attributes, int defaultMaxBytes) {
+        // A part of all four names. This saves decoding for each request.
+        Map<String, String> stored = attributes.contains("message.") ? StoredConfigs.decode(attributes) : Map.of();
         return new ProduceSettings(
                 "LogAppendTime".equals(stored.get(TopicConfig.MESSAGE_TIMESTAMP_TYPE_CONFIG)),
-                maxBytes == null ? DEFAULT.maxMessageBytes : Integer.parseInt(maxBytes));
+                (int) number(stored, TopicConfig.MAX_MESSAGE_BYTES_CONFIG, defaultMaxBytes),
+                number(stored, TopicConfig.MESSAGE_TIMESTAMP_BEFORE_MAX_MS_CONFIG, Long.MAX_VALUE),
+                number(stored, TopicConfig.MESSAGE_TIMESTAMP_AFTER_MAX_MS_CONFIG, Long.MAX_VALUE));
+    }
+
+    private static long number(Map<String, String> stored, String name, long absent) {
+        String value = stored.get(name);
+        return value == null ? absent : Long.parseLong(value);
+    }
+
+    public boolean limitsTimes() {
+        return !logAppendTime && (maxPastMs != Long.MAX_VALUE || maxFutureMs != Long.MAX_VALUE);
     }
 }

@@ -2,8 +2,11 @@ package io.walnut.node.kafka.topic;
 
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.security.Scope;
+import io.walnut.node.service.CallContext;
 import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceOperation;
 import io.walnut.node.service.TopicNames;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
@@ -22,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * Finds topics among the logs that this node has applied. Partition N of the topic {@code orders} is the log {@code orders/N}. Any other
  * log is a topic of its own name with one partition, unless it is below {@code _kafka/}.
  *
- * <p>No method waits, checks a permission or counts towards a quota. This node's view may be stale, so tell a client that a topic is
+ * <p>No method waits or counts towards a quota, and only one checks a permission. This node's view may be stale, so tell a client that a topic is
  * unknown only after a {@linkplain LogCatalog#barrier barrier}. Thread-safe.
  */
 public final class Topics {
@@ -33,9 +36,11 @@ public final class Topics {
 
     private final LogCatalog logs;
     private final long clusterBits;
+    private final int defaultMaxBytes;
 
     public Topics(NodeService service, NodeConfig config) {
         this.logs = service.catalog();
+        this.defaultMaxBytes = config.limits().batchBytes();
         // Kafka's tools take an id that begins with '-' for an option. Without the highest bit, no id does.
         this.clusterBits = UUID.nameUUIDFromBytes(config.clusterId().getBytes(StandardCharsets.UTF_8))
                         .getMostSignificantBits()
@@ -60,6 +65,22 @@ public final class Topics {
         return log;
     }
 
+    /**
+     * Like {@link #logName(String, int)}, but first checks the caller's permission, and takes an invalid name for that of a missing topic. A
+     * caller without permission does not learn which partitions exist.
+     */
+    public String logName(CallContext call, ServiceOperation operation, String topic, int partition)
+            throws ServiceException {
+        try {
+            String log = logName(topic, partition);
+            call.authorize(operation, log);
+            return log;
+        } catch (InvalidTopicException | UnknownTopicOrPartitionException e) {
+            call.authorize(operation, partitionLog(topic, 0));
+            throw new UnknownTopicOrPartitionException(e.getMessage(), e);
+        }
+    }
+
     /** Throws an {@link InvalidTopicException} if no topic can have this name. */
     public static void checkName(String topic) {
         Optional<String> problem = LogName.problem(topic);
@@ -71,6 +92,14 @@ public final class Topics {
         if (isReserved(topic)) {
             throw new InvalidTopicException(
                     "topic name '" + topic + "' is reserved for the node's own logs; choose another one");
+        }
+    }
+
+    /** Throws for the names of Kafka's own topics. A lag monitor would take a new, empty topic for a cluster without groups. */
+    public static void refuseInternal(String topic) {
+        if (org.apache.kafka.common.internals.Topic.isInternal(topic)) {
+            throw new InvalidTopicException(
+                    "Walnut has no topic " + topic + "; use the requests that describe groups and transactions");
         }
     }
 
@@ -100,7 +129,7 @@ public final class Topics {
 
     /** Returns the settings that apply to a topic's producers, or the defaults if there is no such topic. */
     public ProduceSettings produceSettings(String topic) {
-        return ProduceSettings.of(attributes(topic));
+        return ProduceSettings.of(attributes(topic), defaultMaxBytes);
     }
 
     /** Returns the replication factor that was declared for a topic; 0 if there is none, or no such topic. */

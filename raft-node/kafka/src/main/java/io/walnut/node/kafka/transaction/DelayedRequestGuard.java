@@ -26,7 +26,10 @@ import org.apache.kafka.common.requests.EndTxnRequest;
  * time, and closes a connection that is older than one that the producer has used since.
  *
  * <p>A new leader does not know which connections the producer has given up. It therefore trusts only those that it accepts after it
- * has first heard from the producer: no earlier leader can have applied the retry of a request on such a connection. Thread-safe.
+ * has first heard from the producer: no earlier leader can have applied the retry of a request on such a connection.
+ *
+ * <p>Clients that use {@code transaction.version} 2 need none of this, because each of their transactions has an epoch of its own.
+ * Thread-safe.
  */
 public final class DelayedRequestGuard {
     /** A producer that was forgotten only has to reconnect. */
@@ -107,6 +110,9 @@ public final class DelayedRequestGuard {
         if (!leadership.leadsIn(term)) {
             throw ServiceException.of(ServiceException.Code.NOT_LEADER, "this node is not the leader");
         }
+        if (transactions.canEndEpochs() && (joinsImplicitly(request.body()) || endsEpoch(request.body()))) {
+            return () -> {};
+        }
         long idHash = Hashing.farmHashFingerprint64()
                 .hashString(transactionalId, StandardCharsets.UTF_8)
                 .asLong();
@@ -124,6 +130,16 @@ public final class DelayedRequestGuard {
                     "found a request that may belong to an earlier transaction, expected it on a new connection");
         }
         return newest.lock::unlock;
+    }
+
+    /** Returns whether a request adds its partitions to the transaction itself, as in {@code transaction.version} 2. */
+    public static boolean joinsImplicitly(AbstractRequest request) {
+        return (request.apiKey() == ApiKeys.PRODUCE && request.version() >= 12)
+                || (request.apiKey() == ApiKeys.TXN_OFFSET_COMMIT && request.version() >= 5);
+    }
+
+    static boolean endsEpoch(AbstractRequest request) {
+        return request.apiKey() == ApiKeys.END_TXN && request.version() >= 5;
     }
 
     private boolean awaitTurn(NewestConnections newest) {

@@ -2,6 +2,7 @@ package io.walnut.node.kafka.transaction;
 
 import static io.walnut.node.kafka.transaction.TransactionErrors.withTransactionErrors;
 
+import io.walnut.node.kafka.admin.DynamicConfigs;
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaRequest;
 import io.walnut.node.service.CallContext;
@@ -24,14 +25,16 @@ public final class ProducerIdApi {
 
     private final TransactionOperations transactions;
     private final RandomGenerator random;
+    private final DynamicConfigs settings;
 
     public ProducerIdApi(NodeService service) {
         this.transactions = service.transactions();
+        this.settings = new DynamicConfigs(service.catalog());
         this.random = service.environment().random();
     }
 
     public void addTo(Apis apis) {
-        apis.add(ApiKeys.INIT_PRODUCER_ID, 0, 4, InitProducerIdRequest.class, withTransactionErrors(this::init));
+        apis.add(ApiKeys.INIT_PRODUCER_ID, 0, 5, InitProducerIdRequest.class, withTransactionErrors(this::init));
     }
 
     /** A producer without a transactional id gets a random id, so any node can answer without a write. */
@@ -48,7 +51,7 @@ public final class ProducerIdApi {
     private ProducerEpoch nextEpoch(CallContext call, InitProducerIdRequestData data) throws ServiceException {
         transactions.authorize(call, data.transactionalId());
         int timeoutMs = data.transactionTimeoutMs();
-        if (timeoutMs < 1 || timeoutMs > TransactionOperations.MAX_TIMEOUT_MS) {
+        if (timeoutMs < 1 || timeoutMs > settings.ofCoordinators().maxTransactionTimeoutMs()) {
             throw Errors.INVALID_TRANSACTION_TIMEOUT.exception();
         }
         boolean isNew = data.producerId() == NONE && data.producerEpoch() == NONE;

@@ -2,6 +2,8 @@ package io.walnut.node.kafka.transaction;
 
 import static io.walnut.node.kafka.transaction.TransactionErrors.withTransactionErrors;
 
+import com.google.re2j.Pattern;
+import com.google.re2j.PatternSyntaxException;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaRequest;
@@ -19,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import org.apache.kafka.clients.admin.TransactionState;
 import org.apache.kafka.common.errors.CoordinatorLoadInProgressException;
 import org.apache.kafka.common.message.DescribeTransactionsResponseData;
@@ -31,6 +34,7 @@ import org.apache.kafka.common.requests.DescribeTransactionsRequest;
 import org.apache.kafka.common.requests.DescribeTransactionsResponse;
 import org.apache.kafka.common.requests.ListTransactionsRequest;
 import org.apache.kafka.common.requests.ListTransactionsResponse;
+import org.jspecify.annotations.Nullable;
 
 /** Lists and describes transactions. */
 public final class TransactionAdminApi {
@@ -47,13 +51,14 @@ public final class TransactionAdminApi {
     }
 
     public void addTo(Apis apis) {
-        apis.add(ApiKeys.LIST_TRANSACTIONS, 0, 1, ListTransactionsRequest.class, withTransactionErrors(this::list));
+        apis.add(ApiKeys.LIST_TRANSACTIONS, 0, 2, ListTransactionsRequest.class, withTransactionErrors(this::list));
         apis.add(ApiKeys.DESCRIBE_TRANSACTIONS, 0, 0, DescribeTransactionsRequest.class, this::describe);
     }
 
     /** Clients ask every broker and join the answers, so only the leader lists transactions. */
     private ListTransactionsResponse list(KafkaRequest<ListTransactionsRequest> request) throws ServiceException {
         ListTransactionsRequestData filter = request.body().data();
+        Predicate<String> ids = matcher(filter.transactionalIdPattern());
         List<TransactionInfo> all;
         try {
             all = transactions.list(request.call());
@@ -73,6 +78,7 @@ public final class TransactionAdminApi {
         if (cluster.termStatus().leading()) {
             long nowMs = clock.millis();
             response.setTransactionStates(all.stream()
+                    .filter(each -> ids.test(each.id()))
                     .filter(each -> states.isEmpty() || states.contains(stateOf(each)))
                     .filter(each -> producers.isEmpty()
                             || producers.contains(each.producer().producerId()))
@@ -85,6 +91,15 @@ public final class TransactionAdminApi {
                     .toList());
         }
         return new ListTransactionsResponse(response);
+    }
+
+    /** RE2/J takes linear time. */
+    private static Predicate<String> matcher(@Nullable String pattern) {
+        try {
+            return pattern == null || pattern.isEmpty() ? _ -> true : Pattern.compile(pattern)::matches;
+        } catch (PatternSyntaxException e) {
+            throw Errors.INVALID_REGULAR_EXPRESSION.exception();
+        }
     }
 
     private DescribeTransactionsResponse describe(KafkaRequest<DescribeTransactionsRequest> request) {

@@ -48,7 +48,7 @@ public final class TransactionApi {
                 3,
                 AddPartitionsToTxnRequest.class,
                 withTransactionErrors(this::addPartitions));
-        apis.add(ApiKeys.END_TXN, 0, 3, EndTxnRequest.class, withTransactionErrors(this::end));
+        apis.add(ApiKeys.END_TXN, 0, 5, EndTxnRequest.class, withTransactionErrors(this::end));
     }
 
     /** Adds all partitions or none. */
@@ -87,8 +87,7 @@ public final class TransactionApi {
 
     private Errors check(CallContext call, TopicPartition partition) {
         try {
-            String log = logName(partition);
-            call.authorize(ServiceOperation.APPEND, log);
+            String log = topics.logName(call, ServiceOperation.APPEND, partition.topic(), partition.partition());
             return catalog.find(log).isPresent() ? Errors.NONE : Errors.UNKNOWN_TOPIC_OR_PARTITION;
         } catch (ServiceException e) {
             return e.isRetryable() ? TransactionErrors.of(e) : Errors.TOPIC_AUTHORIZATION_FAILED;
@@ -106,6 +105,13 @@ public final class TransactionApi {
         var producer = new ProducerEpoch(data.producerId(), data.producerEpoch());
         transactions.authorize(request.call(), data.transactionalId());
         try (var _ = guard.enter(request, data.transactionalId(), producer)) {
+            if (DelayedRequestGuard.endsEpoch(request.body())) {
+                ProducerEpoch next =
+                        transactions.endEpoch(request.call(), data.transactionalId(), producer, data.committed());
+                return new EndTxnResponse(new EndTxnResponseData()
+                        .setProducerId(next.producerId())
+                        .setProducerEpoch((short) next.epoch()));
+            }
             transactions.end(request.call(), data.transactionalId(), producer, data.committed());
         }
         return new EndTxnResponse(new EndTxnResponseData());

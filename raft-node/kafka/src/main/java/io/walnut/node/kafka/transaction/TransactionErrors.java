@@ -6,6 +6,7 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.wal.logs.Result.Reason;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.AbstractRequest;
+import org.apache.kafka.common.requests.TxnOffsetCommitRequest;
 
 /** Translates the failures of the service layer into the codes that clients expect from a transaction coordinator. */
 public final class TransactionErrors {
@@ -18,10 +19,18 @@ public final class TransactionErrors {
                 return handler.handle(request);
             } catch (ServiceException e) {
                 Errors error = of(e);
+                if (error == Errors.INVALID_TXN_STATE && request.body() instanceof TxnOffsetCommitRequest commit) {
+                    error = notJoined(commit);
+                }
                 boolean fenced = error == Errors.INVALID_PRODUCER_EPOCH && knowsProducerFenced(request.body());
                 throw (fenced ? Errors.PRODUCER_FENCED : error).exception(e.getMessage());
             }
         };
+    }
+
+    /** Returns the error for offsets whose group is not part of the producer's transaction. */
+    public static Errors notJoined(TxnOffsetCommitRequest request) {
+        return request.version() >= 4 ? Errors.TRANSACTION_ABORTABLE : Errors.INVALID_TXN_STATE;
     }
 
     /** An unknown outcome is retryable, because each request about a transaction can be repeated. */

@@ -1,6 +1,7 @@
 package io.walnut.node.kafka.wire;
 
 import io.walnut.node.service.ServiceException;
+import io.walnut.wal.logs.StateVersion;
 import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.Map;
@@ -8,17 +9,24 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.IntSupplier;
 import org.apache.kafka.common.message.ApiVersionsResponseData;
 import org.apache.kafka.common.message.ApiVersionsResponseData.ApiVersion;
+import org.apache.kafka.common.message.ApiVersionsResponseData.FinalizedFeatureKey;
+import org.apache.kafka.common.message.ApiVersionsResponseData.SupportedFeatureKey;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.AbstractResponse;
 import org.apache.kafka.common.requests.ApiVersionsResponse;
 import org.apache.kafka.common.requests.RequestHeader;
+import org.apache.kafka.server.common.GroupVersion;
+import org.apache.kafka.server.common.MetadataVersion;
+import org.apache.kafka.server.common.TransactionVersion;
 
 /** The requests that the port supports, with their versions and handlers. It must not change once the port is open. */
 public final class Apis {
+    private final IntSupplier stateVersion;
     private final Map<ApiKeys, ApiVersion> versions = new EnumMap<>(ApiKeys.class);
     private final Map<ApiKeys, PipelinedHandler<AbstractRequest>> handlers = new EnumMap<>(ApiKeys.class);
     private final Set<ApiKeys> pipelined = EnumSet.noneOf(ApiKeys.class);
@@ -41,7 +49,8 @@ public final class Apis {
     }
 
     /** Creates a table with the requests that a connection answers itself. */
-    public Apis() {
+    public Apis(IntSupplier stateVersion) {
+        this.stateVersion = stateVersion;
         advertise(ApiKeys.API_VERSIONS, 0, 4);
         advertise(ApiKeys.SASL_HANDSHAKE, 0, 1);
         advertise(ApiKeys.SASL_AUTHENTICATE, 0, 2);
@@ -98,7 +107,26 @@ public final class Apis {
     ApiVersionsResponse describe(Errors error) {
         var data = new ApiVersionsResponseData().setErrorCode(error.code());
         versions.values().forEach(range -> data.apiKeys().add(range.duplicate()));
+        int state = stateVersion.getAsInt();
+        data.setFinalizedFeaturesEpoch(state); // clients keep the features with the highest epoch
+        short release = MetadataVersion.LATEST_PRODUCTION.featureLevel();
+        addFeature(data, MetadataVersion.FEATURE_NAME, release, release); // tools show it as the version of Kafka
+        addFeature(data, GroupVersion.FEATURE_NAME, 1, 1);
+        addFeature(data, TransactionVersion.FEATURE_NAME, 2, state >= StateVersion.EPOCH_PER_TRANSACTION ? 2 : 1);
         return new ApiVersionsResponse(data);
+    }
+
+    private static void addFeature(ApiVersionsResponseData data, String name, int supported, int inUse) {
+        data.supportedFeatures()
+                .add(new SupportedFeatureKey()
+                        .setName(name)
+                        .setMinVersion((short) 1)
+                        .setMaxVersion((short) supported));
+        data.finalizedFeatures()
+                .add(new FinalizedFeatureKey()
+                        .setName(name)
+                        .setMinVersionLevel((short) inUse)
+                        .setMaxVersionLevel((short) inUse));
     }
 
     CompletableFuture<Optional<AbstractResponse>> handle(KafkaRequest<AbstractRequest> request)

@@ -18,6 +18,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -40,6 +41,7 @@ import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.AbstractResponse;
 import org.apache.kafka.common.requests.ApiVersionsRequest;
+import org.apache.kafka.common.requests.DescribeUserScramCredentialsRequest;
 import org.apache.kafka.common.requests.MetadataRequest;
 import org.apache.kafka.common.requests.MetadataResponse;
 import org.apache.kafka.common.requests.RequestContext;
@@ -89,6 +91,7 @@ final class KafkaConnection {
     private final Channel channel;
     private final GatedConnection socket;
     private final SocketInput input;
+    private final ConnectionAttachment attachment = new ConnectionAttachment();
     private final InetSocketAddress remote;
     private final boolean external;
 
@@ -134,9 +137,10 @@ final class KafkaConnection {
     @SuppressWarnings("ThreadPriorityCheck")
     private void run() {
         port.metrics.kafkaConnections.increment();
-        try (input) {
+        try (input;
+                attachment) {
             int size = read(Integer.BYTES).getInt();
-            var authentication = new KafkaAuthentication(socket);
+            var authentication = new KafkaAuthentication(socket, port.catchUp);
             while (true) {
                 serve(size, authentication);
                 if (input.hasBytes()) {
@@ -218,8 +222,10 @@ final class KafkaConnection {
     private void serve(int size, KafkaAuthentication authentication) throws ExecutionException, InterruptedException {
         if (authentication.expectsBareToken()) {
             checkSize(size, MAX_UNAUTHENTICATED_BYTES);
-            requireLoggedIn(authentication.logIn(read(size).array()));
-            var _ = channel.writeAndFlush(Unpooled.copyInt(0));
+            SaslAuthenticateResponseData login = authentication.logIn(read(size).array());
+            requireLoggedIn(login);
+            var _ = channel.writeAndFlush(
+                    Unpooled.copyInt(login.authBytes().length).writeBytes(login.authBytes()));
             return;
         }
         checkSize(size, MAX_REQUEST_BYTES);
@@ -310,7 +316,9 @@ final class KafkaConnection {
         return respond(request, (memory, buffers) -> switch (request.body) {
             case ApiVersionsRequest versions ->
                 ready(port.apis.describe(
-                        versions.hasUnsupportedRequestVersion() ? Errors.UNSUPPORTED_VERSION : Errors.NONE));
+                        versions.hasUnsupportedRequestVersion()
+                                ? Errors.UNSUPPORTED_VERSION
+                                : versions.isValid() ? Errors.NONE : Errors.INVALID_REQUEST));
             case SaslHandshakeRequest handshake -> ready(authentication.handshake(handshake));
             default -> dispatch(request, authentication, true, requestMemory, memory, buffers);
         });
@@ -379,6 +387,7 @@ final class KafkaConnection {
                     external,
                     mayBlock,
                     () -> !channel.isActive(),
+                    attachment,
                     requestMemory,
                     responseMemory,
                     buffers));
@@ -391,6 +400,10 @@ final class KafkaConnection {
             failure = KafkaErrors.of(e).exception(e.getMessage());
         } catch (ApiException e) {
             failure = e;
+        }
+        if (body instanceof DescribeUserScramCredentialsRequest all
+                && all.data().users() == null) {
+            all.data().setUsers(List.of()); // means the same, and Kafka's class cannot make an error response otherwise
         }
         AbstractResponse response = body.getErrorResponse(failure);
         // Neither a Produce with acks=0 nor a Metadata for all topics has a place for an error.

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 
 /** Listens on the Kafka port, and on the external one if it is configured. Both share their limits. Thread-safe. */
 public final class KafkaPort implements AutoCloseable {
@@ -26,6 +27,7 @@ public final class KafkaPort implements AutoCloseable {
     final NodeMetrics metrics;
     final MemoryBudget requestMemory;
     final MemoryBudget responseMemory;
+    final BooleanSupplier catchUp;
     final boolean usesTls;
     final int brokerId;
     final RateLimitedWarnings warnings = new RateLimitedWarnings(KafkaPort.class);
@@ -37,7 +39,9 @@ public final class KafkaPort implements AutoCloseable {
     private final PortThreads threads =
             new PortThreads("kafka-port", Runtime.getRuntime().availableProcessors());
 
-    private KafkaPort(NodeConfig config, Apis apis, AccessControl access, NodeMetrics metrics) {
+    private KafkaPort(
+            NodeConfig config, Apis apis, AccessControl access, BooleanSupplier catchUp, NodeMetrics metrics) {
+        this.catchUp = catchUp;
         this.apis = apis;
         this.brokerId = BrokerIds.of(config.nodeId());
         this.metrics = metrics;
@@ -46,13 +50,23 @@ public final class KafkaPort implements AutoCloseable {
         long budgetBytes = Runtime.getRuntime().maxMemory() / 16;
         this.requestMemory = new MemoryBudget(budgetBytes, metrics.kafkaHeldBytes);
         this.responseMemory = new MemoryBudget(budgetBytes, metrics.kafkaHeldBytes);
-        this.gate =
-                new ConnectionGate(access, "kafka", "kafka", config.security().connections());
+        this.gate = new ConnectionGate(
+                access,
+                "kafka",
+                "kafka",
+                config.security().connections(),
+                config.kafka().acceptsTls12());
     }
 
-    public static KafkaPort open(NodeConfig config, Apis apis, AccessControl access, NodeMetrics metrics)
+    /**
+     * Binds the ports.
+     *
+     * @param catchUp waits briefly for a read barrier before a password is looked up, and returns whether that has succeeded
+     */
+    public static KafkaPort open(
+            NodeConfig config, Apis apis, AccessControl access, BooleanSupplier catchUp, NodeMetrics metrics)
             throws IOException {
-        KafkaPort port = new KafkaPort(config, apis, access, metrics);
+        KafkaPort port = new KafkaPort(config, apis, access, catchUp, metrics);
         try {
             port.listen(config.bindHost(), config.kafka().port(), false);
             if (config.kafka().externalPort() != 0) {

@@ -23,6 +23,7 @@ public record KafkaRequest<T extends AbstractRequest>(
         boolean external,
         boolean mayBlock,
         BooleanSupplier cancelled,
+        ConnectionAttachment attachment,
         MemoryBudget.Reservation requestMemory,
         MemoryBudget.Reservation responseMemory,
         ResponseBuffers responseBuffers) {
@@ -39,6 +40,7 @@ public record KafkaRequest<T extends AbstractRequest>(
                 external,
                 mayBlock,
                 cancelled,
+                attachment,
                 requestMemory,
                 responseMemory,
                 responseBuffers);

@@ -39,6 +39,7 @@ import org.apache.kafka.common.errors.ApiException;
 import org.apache.kafka.common.errors.InvalidConfigurationException;
 import org.apache.kafka.common.errors.InvalidPartitionsException;
 import org.apache.kafka.common.errors.InvalidReplicaAssignmentException;
+import org.apache.kafka.common.errors.InvalidRequestException;
 import org.apache.kafka.common.errors.InvalidTopicException;
 import org.apache.kafka.common.errors.NoReassignmentInProgressException;
 import org.apache.kafka.common.errors.OffsetOutOfRangeException;
@@ -270,8 +271,8 @@ class TopicAdminTest {
                         Map.of("log.retention.ms", "70000", "background.threads", "9", "num.partitions", "4"));
         assertThat(settings("heir/0").maxAgeMs()).isZero();
         assertThat(overrides(DynamicConfigs.ALL_BROKERS)).isEmpty();
-        assertFails(alter(broker, OpType.SET, "num.partitions", "2"), InvalidConfigurationException.class);
-        assertFails(alter(broker, OpType.SET, "ssl.client.auth", "required"), InvalidConfigurationException.class);
+        assertFails(alter(broker, OpType.SET, "num.partitions", "2"), InvalidRequestException.class);
+        assertFails(alter(broker, OpType.SET, "ssl.client.auth", "required"), InvalidRequestException.class);
     }
 
     @Test
@@ -312,7 +313,7 @@ class TopicAdminTest {
         create("lagging", 1, Map.of("min.compaction.lag.ms", "9")).get();
         assertFails(
                 alter(DynamicConfigs.ALL_BROKERS, OpType.SET, "log.cleaner.max.compaction.lag.ms", "8"),
-                InvalidConfigurationException.class);
+                InvalidRequestException.class);
         assertThat(overrides(DynamicConfigs.ALL_BROKERS)).isEmpty();
     }
 

@@ -29,6 +29,7 @@ import org.apache.kafka.clients.admin.TransactionState;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.InvalidProducerEpochException;
+import org.apache.kafka.common.errors.InvalidTxnStateException;
 import org.apache.kafka.common.errors.ProducerFencedException;
 import org.apache.kafka.common.errors.TransactionalIdNotFoundException;
 import org.apache.kafka.common.protocol.Errors;
@@ -104,7 +105,7 @@ class KafkaTransactionsTest {
 
     @Test
     @Tag("full")
-    void timeoutAbortsOffsetsAndFencesTheProducer() {
+    void timeoutAbortsOffsetsAndRefusesTheCommit() {
         TopicPartition partition = createTopic(admin, "timeout", 1);
         commit(admin, "timeout", partition, 1);
         try (var producer = producer(cluster, "timeout", 5_000)) {
@@ -112,7 +113,7 @@ class KafkaTransactionsTest {
             await(
                     "the transaction has ended",
                     () -> !fetch(cluster, "timeout", partition, true).equals(UNSTABLE));
-            assertThatThrownBy(producer::commitTransaction).isInstanceOf(ProducerFencedException.class);
+            assertThatThrownBy(producer::commitTransaction).isInstanceOf(InvalidTxnStateException.class);
         }
         assertThat(fetch(cluster, "timeout", partition, true)).isEqualTo("1");
     }
@@ -173,7 +174,7 @@ class KafkaTransactionsTest {
         commit(admin, "codes", partition, 1);
         long epoch = coordinatorEpoch();
         try (var connection = new RawConnection(cluster.port(1, "kafka"))) {
-            expect(connection, initRequest("codes", 900_001), Errors.INVALID_TRANSACTION_TIMEOUT);
+            expect(connection, initRequest("codes", 3_600_001), Errors.INVALID_TRANSACTION_TIMEOUT);
             RawProducer producer = RawProducer.init(connection, "codes");
             assertThat(connection
                             .call(

@@ -230,11 +230,13 @@ class ProduceApiTest {
 
     @Test
     void refusalsHaveKafkasCodes() throws Exception {
-        assertThat(errorOf(batch(record("k", "x".repeat(1 << 20))))).isEqualTo(Errors.MESSAGE_TOO_LARGE);
+        assertThat(errorOf(batch(record("k", "x".repeat(4 << 20))))).isEqualTo(Errors.MESSAGE_TOO_LARGE);
         assertThat(errorOf(MemoryRecords.EMPTY)).isEqualTo(Errors.INVALID_RECORD);
-        assertThat(errorOf(MemoryRecords.withEndTransactionMarker(
-                        1, (short) 0, new EndTransactionMarker(ControlRecordType.ABORT, 0))))
-                .isEqualTo(Errors.INVALID_RECORD);
+        var marker = MemoryRecords.withEndTransactionMarker(
+                1, (short) 0, new EndTransactionMarker(ControlRecordType.ABORT, 0));
+        assertThat(errorOf(marker)).isEqualTo(Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+        var withId = new ProduceRequest(produce(topic, -1, marker).data().setTransactionalId("id"), (short) 11);
+        assertThat(node.call(withId, ProduceResponse.class).errorCounts()).containsOnlyKeys(Errors.INVALID_RECORD);
         cluster.walnut().alter(topic, LogSettings.UNCHANGED.withCompactByKey(true));
         assertThat(errorOf(batch(new SimpleRecord(new byte[1])))).isEqualTo(Errors.INVALID_RECORD);
         cluster.walnut().fence(topic, 3);

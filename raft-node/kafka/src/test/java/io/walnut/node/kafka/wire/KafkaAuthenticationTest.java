@@ -182,7 +182,7 @@ class KafkaAuthenticationTest {
     @Test
     void anOldClientSendsItsPasswordWithoutARequest() throws Exception {
         try (var node = connect()) {
-            assertThat(handshake(node, "SCRAM-SHA-256", 0)).isEqualTo(Errors.UNSUPPORTED_SASL_MECHANISM.code());
+            assertThat(handshake(node, "GSSAPI", 0)).isEqualTo(Errors.UNSUPPORTED_SASL_MECHANISM.code());
             assertThat(handshake(node, "PLAIN", 0)).isZero();
             node.sendFrame(("\0any\0" + TOKEN).getBytes(UTF_8));
             assertThat(node.receiveFrame().remaining()).isZero();

@@ -172,7 +172,7 @@ class KafkaPortTest {
         "empty, 00000000",
         "HTTP, 474554202f20485454502f312e310d0a",
         "unknown key before 16 MiB, 010000007f000000",
-        "key that is not advertised, 01000000001e0001",
+        "key that is not advertised, 0100000000340001",
         "unknown version, 0100000000160063",
         "truncated header, 00000006001200000000",
         "string beyond the end, 0000000c0011000100000001ffff7fff"

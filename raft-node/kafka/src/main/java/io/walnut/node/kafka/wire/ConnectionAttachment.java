@@ -1,0 +1,30 @@
+package io.walnut.node.kafka.wire;
+
+import org.jspecify.annotations.Nullable;
+
+/** What a handler keeps between the requests of one connection. Only handlers that are not pipelined may use it. */
+public final class ConnectionAttachment implements AutoCloseable {
+
+    /** Is closed when it is replaced, or when its connection ends. */
+    public interface Attached {
+        void close();
+    }
+
+    private @Nullable Attached attached;
+
+    public @Nullable Attached get() {
+        return attached;
+    }
+
+    public void replace(@Nullable Attached next) {
+        if (attached != null) {
+            attached.close();
+        }
+        attached = next;
+    }
+
+    @Override
+    public void close() {
+        replace(null);
+    }
+}
