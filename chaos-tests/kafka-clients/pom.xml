@@ -68,6 +68,11 @@
       <version>4.2.0</version>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>org.jboss.byteman</groupId>
+      <artifactId>byteman</artifactId>
+      <scope>test</scope>
+    </dependency>
     <!-- The nodes run from the distribution, which must be packed first. -->
     <dependency>
       <groupId>io.walnut</groupId>

@@ -10,15 +10,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 
 /** A program that a test runs. Its output is kept in {@code target/programs}. Closing kills it. */
-final class ChildProcess implements AutoCloseable {
+public final class ChildProcess implements AutoCloseable {
     /** The limit for every wait in these tests. It is far above what a busy machine needs. */
-    static final Duration TIMEOUT = Duration.ofMinutes(3);
+    public static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     private static final int REPORTED_CHARACTERS = 4000;
 
@@ -29,6 +30,11 @@ final class ChildProcess implements AutoCloseable {
     private final Thread shutdownHook;
 
     ChildProcess(String name, List<String> program, String... arguments) throws IOException {
+        this(name, Map.of(), program, arguments);
+    }
+
+    ChildProcess(String name, Map<String, String> environment, List<String> program, String... arguments)
+            throws IOException {
         this.name = name;
         Path directory = Files.createDirectories(Path.of("target/programs"));
         this.output = directory.resolve(name + ".out");
@@ -38,6 +44,7 @@ final class ChildProcess implements AutoCloseable {
                 .redirectOutput(output.toFile())
                 .redirectError(errors.toFile());
         builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
+        builder.environment().putAll(environment);
         this.process = builder.start();
         this.shutdownHook = new Thread(process::destroyForcibly);
         Runtime.getRuntime().addShutdownHook(shutdownHook);
@@ -58,16 +65,20 @@ final class ChildProcess implements AutoCloseable {
                 mainClass);
     }
 
-    private static List<String> javaWith(String classPath, String mainClass) {
-        return List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Xmx512m",
-                "-XX:TieredStopAtLevel=1",
-                "-XX:+UseSerialGC",
-                "-Droot.level=INFO",
-                "-cp",
-                classPath,
-                mainClass);
+    /** Returns the command that runs a class with the given class path and further options of the JVM. */
+    static List<String> javaWith(String classPath, String mainClass, String... options) {
+        return Stream.of(
+                        List.of(
+                                Path.of(System.getProperty("java.home"), "bin", "java")
+                                        .toString(),
+                                "-Xmx512m",
+                                "-XX:TieredStopAtLevel=1",
+                                "-XX:+UseSerialGC",
+                                "-Droot.level=INFO"),
+                        List.of(options),
+                        List.of("-cp", classPath, mainClass))
+                .flatMap(List::stream)
+                .toList();
     }
 
     /** Reports a missing prerequisite unless a command succeeds. */
@@ -88,12 +99,19 @@ final class ChildProcess implements AutoCloseable {
     /** Runs a program, which must succeed, and returns the lines of its standard output. */
     static List<String> run(String name, List<String> program, String... arguments) throws Exception {
         try (var child = new ChildProcess(name, program, arguments)) {
-            child.awaitExit();
-            assertThat(child.process.exitValue())
-                    .as("exit code of %s", child.describe())
-                    .isZero();
-            return Files.readAllLines(child.output);
+            child.awaitSuccess();
+            return child.output();
         }
+    }
+
+    void awaitSuccess() throws Exception {
+        awaitExit();
+        assertThat(process.exitValue()).as("exit code of %s", describe()).isZero();
+    }
+
+    /** Returns the lines of the standard output so far. */
+    List<String> output() throws IOException {
+        return Files.readAllLines(output);
     }
 
     /** Starts a wait that fails early if the program ends. */
@@ -111,12 +129,12 @@ final class ChildProcess implements AutoCloseable {
     }
 
     /** Sends SIGTERM, and waits until the program has ended. */
-    void stop() throws Exception {
+    void stop() throws IOException, InterruptedException {
         process.destroy();
         awaitExit();
     }
 
-    private void awaitExit() throws Exception {
+    private void awaitExit() throws IOException, InterruptedException {
         assertThat(process.waitFor(TIMEOUT)).as("timely exit of %s", describe()).isTrue();
     }
 
@@ -129,9 +147,14 @@ final class ChildProcess implements AutoCloseable {
         return name + ", which printed:\n" + log.substring(Math.max(0, log.length() - REPORTED_CHARACTERS));
     }
 
+    /** Sends SIGKILL, and waits until the program has ended. */
+    void kill() {
+        process.destroyForcibly().onExit().join();
+    }
+
     @Override
     public void close() {
-        process.destroyForcibly().onExit().join();
+        kill();
         Runtime.getRuntime().removeShutdownHook(shutdownHook);
     }
 }

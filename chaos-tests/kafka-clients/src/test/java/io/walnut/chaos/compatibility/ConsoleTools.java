@@ -12,6 +12,7 @@ import java.util.Arrays;
 import java.util.List;
 import kafka.tools.StorageTool;
 import org.apache.kafka.common.utils.internals.Exit;
+import org.apache.kafka.tools.AclCommand;
 import org.apache.kafka.tools.ConfigCommand;
 import org.apache.kafka.tools.ConsoleProducer;
 import org.apache.kafka.tools.GetOffsetShell;
@@ -75,6 +76,7 @@ final class ConsoleTools {
             case "kafka-console-producer.sh" -> ConsoleProducer.main(arguments);
             case "kafka-console-consumer.sh" -> ConsoleConsumer.main(arguments);
             case "kafka-consumer-groups.sh" -> ConsumerGroupCommand.main(arguments);
+            case "kafka-acls.sh" -> AclCommand.main(arguments);
             case "kafka-storage.sh" -> StorageTool.main(arguments);
             default -> throw new IllegalArgumentException("unknown script " + script);
         }

@@ -72,7 +72,7 @@ class KafkaConnectTest {
     }
 
     /** Repeats the request, because the worker refuses it while it starts or rebalances. */
-    private static void put(ChildProcess worker, String url, Map<String, String> body) throws IOException {
+    static void put(ChildProcess worker, String url, Map<String, String> body) throws IOException {
         var request = HttpRequest.newBuilder(URI.create(url))
                 .timeout(ChildProcess.TIMEOUT)
                 .header("Content-Type", "application/json")

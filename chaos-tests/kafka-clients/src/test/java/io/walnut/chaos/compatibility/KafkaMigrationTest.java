@@ -2,7 +2,6 @@ package io.walnut.chaos.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.node.net.FreePorts;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -11,19 +10,25 @@ import java.util.Objects;
 import java.util.concurrent.ExecutionException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.RecordsToDelete;
-import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.acl.AccessControlEntry;
+import org.apache.kafka.common.acl.AclBinding;
+import org.apache.kafka.common.acl.AclBindingFilter;
+import org.apache.kafka.common.acl.AclOperation;
+import org.apache.kafka.common.acl.AclPermissionType;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.resource.PatternType;
+import org.apache.kafka.common.resource.ResourcePattern;
+import org.apache.kafka.common.resource.ResourceType;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Follows the migration guide, with its configuration and commands, from one broker of Apache Kafka. */
+/** Follows the migration guide, with its configuration and commands, from one broker of Apache Kafka. Both clusters need a login. */
 @Tag("process")
-@ExtendWith(DistributionCluster.Shared.class)
 class KafkaMigrationTest {
     private static final Path GUIDE = Path.of("../../docs/operate/migrate-from-kafka.md");
     private static final String TOPIC = "orders";
@@ -33,17 +38,21 @@ class KafkaMigrationTest {
 
     @Test
     @Tag("slow")
-    void consumersContinueOnWalnut(KafkaProbe walnut, @TempDir Path directory) throws Exception {
-        List<Integer> ports = FreePorts.onLoopback(2);
-        try (var broker = startBroker(directory, ports.get(0), ports.get(1))) {
-            broker.await("Kafka has started").until(() -> broker.log().contains("Kafka Server started"));
-            try (var kafka = new KafkaProbe("127.0.0.1:" + ports.get(0))) {
-                writeHistory(kafka);
-                migrate(kafka, walnut, directory);
-                assertThat(kafka.admin().listTopics().names().get()).containsExactly(TOPIC);
-            }
+    void consumersContinueOnWalnut(@TempDir Path directory) throws Exception {
+        try (var cluster = DistributionCluster.secure(3, Map.of())) {
+            moveTo(cluster, directory);
         }
+    }
 
+    private static void moveTo(DistributionCluster cluster, Path directory) throws Exception {
+        KafkaProbe walnut = cluster.probe();
+        try (var broker = new ApacheKafka(directory, "");
+                var kafka = new KafkaProbe(broker.servers(), broker.credentials())) {
+            writeHistory(kafka);
+            carryAclsOver(kafka, cluster, directory);
+            migrate(kafka, walnut, directory);
+            assertThat(kafka.admin().listTopics().names().get()).containsExactly(TOPIC);
+        }
         walnut.write(TOPIC, TopicEntry.samples(900, 1200), Map.of());
 
         assertThat(walnut.read(TOPIC)).containsExactlyElementsOf(TopicEntry.samples(90, 1200));
@@ -82,7 +91,8 @@ class KafkaMigrationTest {
         Files.writeString(
                 settings,
                 find(guide, "(?s)```properties\n(.*?)```")
-                        + "plugin.discovery=service_load\nwalnut.plugin.discovery=service_load\n");
+                        + "plugin.discovery=service_load\nwalnut.plugin.discovery=service_load\n"
+                        + properties("kafka.", kafka) + properties("walnut.", walnut));
         String[] arguments = Stream.concat(
                         Stream.of(settings.toString()),
                         Stream.of(find(guide, "connect-mirror-maker.sh mm2.properties (.*)")
@@ -103,7 +113,8 @@ class KafkaMigrationTest {
             mirror.await("the offsets are copied")
                     .untilAsserted(
                             () -> assertThat(walnut.committedOffsets(GROUP)).isEqualTo(walnut.endOffsets(TOPIC)));
-            assertThat(ConsoleTools.run(describeGroup))
+            assertThat(ConsoleTools.run(describeGroup + " --command-config "
+                            + Files.writeString(directory.resolve("walnut.properties"), properties("", walnut))))
                     .filteredOn(line -> line.matches("billing orders \\d \\d+ \\d+ 0 .*"))
                     .hasSize(TopicEntry.PARTITIONS);
             mirror.stop();
@@ -116,23 +127,47 @@ class KafkaMigrationTest {
         return matcher.group(1);
     }
 
-    private static ChildProcess startBroker(Path directory, int port, int controllerPort) throws Exception {
-        Path settings = Files.writeString(directory.resolve("server.properties"), """
-                process.roles=broker,controller
-                node.id=1
-                listeners=PLAINTEXT://127.0.0.1:%1$s,CONTROLLER://127.0.0.1:%2$s
-                controller.listener.names=CONTROLLER
-                controller.quorum.voters=1@127.0.0.1:%2$s
-                log.dirs=%3$s
-                group.initial.rebalance.delay.ms=0
-                offsets.topic.num.partitions=1
-                offsets.topic.replication.factor=1
-                transaction.state.log.num.partitions=1
-                transaction.state.log.replication.factor=1
-                transaction.state.log.min.isr=1
-                """.formatted(
-                        port, controllerPort, directory.resolve("kafka")));
-        ConsoleTools.run("kafka-storage.sh format --cluster-id " + Uuid.randomUuid() + " --config " + settings);
-        return new ChildProcess("kafka-broker", ChildProcess.java("kafka.Kafka"), settings.toString());
+    private static String properties(String prefix, KafkaProbe cluster) {
+        return cluster.settings(Map.of()).entrySet().stream()
+                .map(setting -> prefix + setting.getKey() + "=" + setting.getValue() + "\n")
+                .collect(Collectors.joining());
+    }
+
+    private static void carryAclsOver(KafkaProbe kafka, DistributionCluster cluster, Path directory) throws Exception {
+        List<AclBinding> acls = List.of(
+                new AclBinding(
+                        new ResourcePattern(ResourceType.TOPIC, "ord", PatternType.PREFIXED),
+                        new AccessControlEntry("User:CN=billing", "*", AclOperation.READ, AclPermissionType.ALLOW)),
+                new AclBinding(
+                        new ResourcePattern(ResourceType.GROUP, "a:b, c", PatternType.LITERAL),
+                        new AccessControlEntry("User:*", "*", AclOperation.ALL, AclPermissionType.DENY)));
+        kafka.admin().createAcls(acls).all().get();
+        Awaitility.await()
+                .atMost(ChildProcess.TIMEOUT)
+                .until(() -> kafka.admin()
+                                .describeAcls(AclBindingFilter.ANY)
+                                .values()
+                                .get()
+                                .size()
+                        == acls.size());
+        String guide = Files.readString(GUIDE)
+                .replace("kafka-1:9092", kafka.servers())
+                .replace(
+                        "admin.properties",
+                        Files.writeString(directory.resolve("admin.properties"), properties("", kafka))
+                                .toString());
+        Path listing = Files.write(
+                directory.resolve("acls.txt"), ConsoleTools.run(find(guide, "(kafka-acls.sh .*) > acls.txt")));
+
+        cluster.runAsAdmin(find(guide, "\nwalnut (acl import .*)")
+                .replace("acls.txt", listing.toString())
+                .split(" ", -1));
+
+        assertThat(cluster.probe()
+                        .admin()
+                        .describeAcls(AclBindingFilter.ANY)
+                        .values()
+                        .get())
+                .containsAll(acls);
     }
 }

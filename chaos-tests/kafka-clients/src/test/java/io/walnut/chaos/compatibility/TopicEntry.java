@@ -52,6 +52,10 @@ record TopicEntry(
                 .toList();
     }
 
+    TopicEntry withoutTime() {
+        return new TopicEntry(partition, 0, key, value, headers);
+    }
+
     ProducerRecord<String, String> to(String topic) {
         return new ProducerRecord<>(topic, partition, timeMs, key, value, headers);
     }
