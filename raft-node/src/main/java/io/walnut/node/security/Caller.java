@@ -111,6 +111,14 @@ public final class Caller {
         };
     }
 
+    /** Returns a value that changes, as compared by {@code equals}, if a change of the cluster's users or ACLs affects this caller. */
+    public Object storedPermissions() {
+        return List.of(
+                access.allowsEverything(who),
+                access.stored.aclsOf(who).all,
+                password == null || access.stored.stillHas(password));
+    }
+
     private ClientAcls.Verdict verdict(Permission permission, String log) {
         return access.stored.aclsOf(who).decide(permission, log, access.topics);
     }

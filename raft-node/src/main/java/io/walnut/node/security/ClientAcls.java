@@ -23,6 +23,8 @@ final class ClientAcls {
         DENIED
     }
 
+    final List<Acl> all;
+
     private final Map<String, List<Acl>> byName = new HashMap<>();
 
     /** The ACLs with a prefix or a wildcard. */
@@ -32,6 +34,7 @@ final class ClientAcls {
     private final boolean allowsAnything;
 
     ClientAcls(List<Acl> acls) {
+        all = acls;
         for (Acl acl : acls) {
             if (acl.prefixed() || acl.coversAll()) {
                 patterns.add(acl);

@@ -43,7 +43,13 @@ final class BoundedWait {
 
     /** Waits for a read barrier, which changes nothing. */
     void forBarrier(CallContext call, CompletableFuture<?> barrier) throws ServiceException {
+        Object permissions = call.caller().storedPermissions();
         Object _ = await(call, barrier, timeoutNanos, Code.UNAVAILABLE, "no majority answered in time");
+        // A node that was behind, as after a restart, must not serve the newest records by outdated permissions.
+        if (!permissions.equals(call.caller().storedPermissions())) {
+            throw ServiceException.unavailable(
+                    "the caller's permissions have changed while this node caught up; call again");
+        }
     }
 
     /** Returns when to stop waiting for the index of keys. Leaves half of the caller's time for what follows. */

@@ -13,6 +13,7 @@ import io.walnut.node.Members;
 import io.walnut.node.Node;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.pem.Pem;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -74,8 +75,8 @@ public final class SecureCluster implements AutoCloseable {
         return members.config(n, directory, more);
     }
 
-    public Node start(int n, Map<String, String> more) throws Exception {
-        members.start(n, config(n, more));
+    public Node start(int n, Map<String, String> more, PeerCall.Interceptor... peerCalls) throws Exception {
+        members.start(n, config(n, more), peerCalls);
         Node node = members.node(n);
         opened.push(node);
         return node;

@@ -1,0 +1,87 @@
+package io.walnut.node.security;
+
+import static io.walnut.testing.Await.await;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.client.ClusterMembers;
+import io.walnut.client.Walnut;
+import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.protocol.v1.AccessServiceGrpc;
+import io.walnut.protocol.v1.AclEntry;
+import io.walnut.protocol.v1.ChangeAclsRequest;
+import io.walnut.protocol.v1.DescribeLogRequest;
+import io.walnut.protocol.v1.LogServiceGrpc;
+import io.walnut.protocol.v1.ReadConsistency;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicReference;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("full")
+class LaggingPermissionsTest {
+    private static final Map<String, String> SETTINGS = Map.of("raft.election-timeout", "3s");
+
+    @Test
+    void aFollowerThatCatchesUpDoesNotAnswerByItsOldAcls(@TempDir Path directory) throws Exception {
+        var entries = new AtomicReference<>(CompletableFuture.completedFuture(true));
+        var barrier = new CompletableFuture<Boolean>();
+        PeerCall.Interceptor delayEntries = (call, next) ->
+                call.request() instanceof AppendEntriesRequestProto append && append.getEntriesCount() > 0
+                        ? entries.get().thenComposeAsync(_ -> next.handle(call))
+                        : next.handle(call);
+        PeerCall.Interceptor noteBarrier = (call, next) -> {
+            if (call.request() instanceof ReadIndexRequestProto
+                    && !entries.get().isDone()) {
+                barrier.complete(true);
+            }
+            return next.handle(call);
+        };
+        try (var cluster =
+                        new SecureCluster(directory, 3, "rights: [{who: 'client:reader', logs: '*', verbs: [read]}]");
+                Walnut admin = cluster.client(cluster.issue("admin:root")).build()) {
+            cluster.start(1, SETTINGS, delayEntries);
+            cluster.start(2, SETTINGS, noteBarrier);
+            cluster.start(3, SETTINGS, noteBarrier);
+            admin.createLog("secret");
+            new ClusterMembers(admin).transferLeader("n2");
+            var reader = LogServiceGrpc.newFutureStub(cluster.channel(cluster.issue("client:reader")));
+            var describe = DescribeLogRequest.newBuilder()
+                    .setName("secret")
+                    .setConsistency(ReadConsistency.READ_CONSISTENCY_LINEARIZABLE)
+                    .build();
+            await("n1 answers", () -> {
+                try {
+                    return reader.describeLog(describe).get() != null;
+                } catch (ExecutionException e) {
+                    return false;
+                }
+            });
+
+            entries.set(new CompletableFuture<>());
+            var deny = AclEntry.newBuilder()
+                    .setPrincipal("User:reader")
+                    .setHost("*")
+                    .setPermission("DENY")
+                    .setOperation("ALL")
+                    .setResourceType("TOPIC")
+                    .setPatternType("LITERAL")
+                    .setName("secret");
+            var _ = admin.admin()
+                    .call(
+                            AccessServiceGrpc.getChangeAclsMethod(),
+                            ChangeAclsRequest.newBuilder().addAdd(deny).build());
+            var answer = reader.describeLog(describe);
+            barrier.get();
+            entries.get().complete(true);
+
+            assertThatThrownBy(answer::get).hasMessageContaining("permissions have changed");
+            assertThatThrownBy(reader.describeLog(describe)::get).hasMessageContaining("an ACL denies");
+        }
+    }
+}
