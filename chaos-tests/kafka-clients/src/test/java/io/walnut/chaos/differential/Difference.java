@@ -27,7 +27,7 @@ enum Difference {
     TOPIC_DEFAULTS(
             m -> m.at("\\[(retention.ms|max.message.bytes)].*value$") && m.is("604800000|1048588", "-1|4194304")),
     TOPIC_SETTINGS(
-            m -> m.at("CreateTopics.*value$") && m.kafka().replace(", ", ",").equals(m.walnut())),
+            m -> m.at("CreateTopics.*value$") && m.kafka().replace(" ", "").equals(m.walnut())),
     BROKER_SETTINGS,
     SYNONYMS(m -> m.at("\\.synonyms\\[")),
 
