@@ -26,6 +26,6 @@ fi
 # Leaves out the JVM options, because they may need a node's heap and volumes.
 env -u WALNUT_JAVA_OPTS -u JAVA_TOOL_OPTIONS WALNUT_NODE_ID=$NAME-0 WALNUT_PEERS=$WANTED WALNUT_HEAP=128m \
   WALNUT_TLS_ALLOW_PLAINTEXT=${PLAINTEXT:-} walnut server --config "$CANDIDATE/config/walnut.yaml" --print-config >/dev/null ||
-  refuse "A node would not start with these values. Correct 'config' or 'extraEnv'."
+  refuse "A node would not start with these values. Correct 'config', 'ports' or 'extraEnv'."
 [ ! -e "$CANDIDATE/access/access.yaml" ] || walnut certs check-access "$CANDIDATE/access/access.yaml" >/dev/null ||
   refuse "A node would not start with these access rules. Correct 'access'."

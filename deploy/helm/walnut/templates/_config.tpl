@@ -26,6 +26,14 @@
 {{- if $security.accessSecret }}
 {{- $_ := set $base "access" (dict "file" "/etc/walnut-access/access.yaml") }}
 {{- end }}
+{{- range include "walnut.settings" (list "" .Values.config) | splitList "\n" }}
+{{- $setting := splitn "=" 2 . }}
+{{- $section := trimSuffix ".port" $setting._0 }}
+{{- $port := dig $section "port" "" $base | toString }}
+{{- if and $port (hasSuffix ".port" $setting._0) (ne $port $setting._1) }}
+{{- fail (printf "Found config.%s, but the services and probes use port %s. Set ports.%s instead." . $port $section) }}
+{{- end }}
+{{- end }}
 {{- mergeOverwrite $base (deepCopy .Values.config) | toYaml }}
 {{- end }}
 

@@ -4,6 +4,7 @@ import static io.walnut.deploy.Manifests.named;
 import static io.walnut.deploy.Manifests.only;
 import static io.walnut.deploy.Manifests.resources;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.marcnuri.helm.Helm;
@@ -17,6 +18,8 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ChartRestTest {
     @TempDir
@@ -46,6 +49,19 @@ class ChartRestTest {
                 .contains("7425");
         assertThat(only(resources, "NetworkPolicy").at("/spec/ingress/1").findValuesAsText("port"))
                 .containsExactly("7420", "7425");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"rest: {port: 8080}", "rest.port: '8080'", "kafka: {port: 9092}", "http: {port: 80}"})
+    void aPortThatTheServicesDoNotFollowIsRefused(String setting) {
+        assertThatThrownBy(() -> render("rest: {enabled: true}, kafka: {enabled: true}, config: {" + setting + "}"))
+                .hasMessageContaining("Set ports." + setting.split("\\W", 2)[0] + " instead");
+    }
+
+    @Test
+    void configMayRepeatAPortOrOpenOneWithoutAService() throws IOException {
+        assertThat(render("config: {rest: {port: 8080}, client: {port: 7420}}").toString())
+                .contains("port: 8080");
     }
 
     private List<JsonNode> render(String values) throws IOException {
