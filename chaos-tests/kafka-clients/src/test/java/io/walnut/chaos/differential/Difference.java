@@ -64,7 +64,7 @@ enum Difference {
 
     // Users and ACLs
     UNENFORCEABLE_ACLS,
-    DESCRIBE_IS_IMPLIED,
+    DESCRIBE_IS_IMPLIED(m -> m.at("CreateTopics.*topicConfigErrorCode$") && m.is("TOPIC_AUTHORIZATION_FAILED", "")),
     DENY_ALWAYS_WINS,
     HIDDEN_TOPIC_IDS(
             m -> m.at("(DeleteTopics|Metadata).*\\[null]") && m.is("TOPIC_AUTHORIZATION_FAILED", "UNKNOWN_TOPIC_ID")),
