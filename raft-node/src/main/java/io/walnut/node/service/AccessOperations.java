@@ -3,7 +3,6 @@ package io.walnut.node.service;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.Acl;
 import io.walnut.node.security.StoredPassword;
-import io.walnut.node.service.ServiceException.Code;
 import io.walnut.wal.logs.AccessTable;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
