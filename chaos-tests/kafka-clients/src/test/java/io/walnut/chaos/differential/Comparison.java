@@ -188,7 +188,8 @@ final class Comparison implements AutoCloseable {
             for (Step step : plan) {
                 boolean restricted = random.nextInt(100) < restrictedPercent
                         && step.kind() != Step.Kind.OPERATOR
-                        && step.kind() != Step.Kind.WAIT;
+                        && step.kind() != Step.Kind.WAIT
+                        && !(step.kind() == Step.Kind.METADATA && clients.getFirst().describeWasDenied);
                 List<Mismatch> mismatches = take(
                         step,
                         clients,
