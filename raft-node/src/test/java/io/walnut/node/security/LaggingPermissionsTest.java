@@ -16,7 +16,6 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.atomic.AtomicReference;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
 import org.junit.jupiter.api.Tag;
@@ -27,17 +26,19 @@ import org.junit.jupiter.api.io.TempDir;
 class LaggingPermissionsTest {
     private static final Map<String, String> SETTINGS = Map.of("raft.election-timeout", "3s");
 
+    /** Holds back the entries for n1 until it is complete. */
+    private volatile CompletableFuture<Boolean> entries = CompletableFuture.completedFuture(true);
+
     @Test
     void aFollowerThatCatchesUpDoesNotAnswerByItsOldAcls(@TempDir Path directory) throws Exception {
-        var entries = new AtomicReference<>(CompletableFuture.completedFuture(true));
+
         var barrier = new CompletableFuture<Boolean>();
         PeerCall.Interceptor delayEntries = (call, next) ->
                 call.request() instanceof AppendEntriesRequestProto append && append.getEntriesCount() > 0
-                        ? entries.get().thenComposeAsync(_ -> next.handle(call))
+                        ? entries.thenComposeAsync(_ -> next.handle(call))
                         : next.handle(call);
         PeerCall.Interceptor noteBarrier = (call, next) -> {
-            if (call.request() instanceof ReadIndexRequestProto
-                    && !entries.get().isDone()) {
+            if (call.request() instanceof ReadIndexRequestProto && !entries.isDone()) {
                 barrier.complete(true);
             }
             return next.handle(call);
@@ -63,7 +64,7 @@ class LaggingPermissionsTest {
                 }
             });
 
-            entries.set(new CompletableFuture<>());
+            entries = new CompletableFuture<>();
             var deny = AclEntry.newBuilder()
                     .setPrincipal("User:reader")
                     .setHost("*")
@@ -78,7 +79,7 @@ class LaggingPermissionsTest {
                             ChangeAclsRequest.newBuilder().addAdd(deny).build());
             var answer = reader.describeLog(describe);
             barrier.get();
-            entries.get().complete(true);
+            entries.complete(true);
 
             assertThatThrownBy(answer::get).hasMessageContaining("permissions have changed");
             assertThatThrownBy(reader.describeLog(describe)::get).hasMessageContaining("an ACL denies");

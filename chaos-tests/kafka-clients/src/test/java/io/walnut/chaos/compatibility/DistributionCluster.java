@@ -1,5 +1,6 @@
 package io.walnut.chaos.compatibility;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.io.MoreFiles;
@@ -101,7 +102,7 @@ public final class DistributionCluster implements AutoCloseable {
                                                 .toString())
                         : settings);
         if (secure) {
-            var authority = DevAuthority.at(authority().getParent());
+            var authority = DevAuthority.at(requireNonNull(authority().getParent()));
             for (NodeLayout node : layout.nodes()) {
                 authority.issue(authority().resolveSibling(node.id()), "peer:" + node.id(), DevAuthority.LOOPBACK);
             }

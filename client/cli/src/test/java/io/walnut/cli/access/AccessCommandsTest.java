@@ -22,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("full")
 class AccessCommandsTest {
 
+    @SuppressWarnings("NullAway.Init") // each test starts its own
     private SecureCluster cluster;
 
     private record Outcome(int code, String output) {}

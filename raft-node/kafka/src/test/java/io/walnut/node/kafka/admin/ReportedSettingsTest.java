@@ -1,6 +1,7 @@
 package io.walnut.node.kafka.admin;
 
 import static io.walnut.testing.Await.await;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -178,14 +179,15 @@ class ReportedSettingsTest {
     void toolsSeeAVersionAndTheDisk() throws Exception {
         var features = admin.describeFeatures().featureMetadata().get().finalizedFeatures();
         assertThat(MetadataVersion.fromFeatureLevel(
-                                features.get("metadata.version").maxVersionLevel())
+                                requireNonNull(features.get("metadata.version")).maxVersionLevel())
                         .shortVersion())
                 .isEqualTo("4.4");
-        assertThat(features.get("transaction.version").maxVersionLevel()).isEqualTo((short) 2);
+        assertThat(requireNonNull(features.get("transaction.version")).maxVersionLevel())
+                .isEqualTo((short) 2);
         var disk = admin.describeLogDirs(List.of(1))
                 .allDescriptions()
                 .get()
-                .get(1)
+                .getOrDefault(1, Map.of())
                 .values()
                 .iterator()
                 .next();

@@ -3,6 +3,7 @@ package io.walnut.node.kafka.admin;
 import static io.walnut.node.kafka.RawRequests.fetch;
 import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -397,7 +398,7 @@ class StoredAccessTest {
                     .isZero();
             if (inFile) {
                 cluster.access(FILE + "revoked: ['client:" + user + "']");
-                assertThat(idle.isClosedByNode()).isTrue();
+                assertThat(requireNonNull(idle).isClosedByNode()).isTrue();
                 assertThatThrownBy(() -> send(login("SCRAM-SHA-256", user, "another password"), "orders"))
                         .hasMessageContaining("is revoked in the access file");
             } else {
