@@ -318,7 +318,8 @@ class TransactionOperationsTest {
         TransactionOperations transactions = member.service.transactions();
         List<TransactionInfo> before = transactions.list(CALL);
 
-        assertThatThrownBy(() -> transactions.init(CALL, "t", 900_001, null)).hasMessageContaining("1 to 900000");
+        assertThatThrownBy(() -> transactions.init(CALL, "t", 604_800_001, null))
+                .hasMessageContaining("1 to 604800000");
         assertThatThrownBy(() -> transactions.init(CALL, "x".repeat(1025), 1, null))
                 .hasMessageContaining("1 to 1024");
         assertThatThrownBy(() -> transactions.join(CALL, "t", producer, List.of("missing")))
