@@ -160,6 +160,8 @@ class RestoreLogTest {
         walnut.delete("state");
 
         restore(0, "state", "state-again");
+        // The expired record may hide a value that the reader with the cursor has seen, so it outlasts a compaction.
+        walnut.compact("state-again");
         var after = walnut.details("state-again");
         assertThat(content(walnut, "state-again")).isEqualTo(records);
         assertThat(List.of(after.log().startOffset(), after.log().endOffset(), after.writerEpoch()))

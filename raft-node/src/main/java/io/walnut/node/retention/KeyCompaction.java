@@ -67,6 +67,9 @@ final class KeyCompaction {
 
     private Compaction before = Compaction.NONE;
 
+    /** The gaps that the log had when this compaction began. */
+    private OffsetRanges knownGaps = OffsetRanges.NONE;
+
     /** The holds that the state must have, unless another leader has compacted the log meanwhile. */
     private DeleteHolds stored = DeleteHolds.NONE;
 
@@ -112,6 +115,7 @@ final class KeyCompaction {
         if (span == null) {
             return;
         }
+        knownGaps = span.compaction().removed();
         stored = span.compaction().holds();
         DeleteHolds known = stored.isEmpty() ? unstored.getOrDefault(logId, stored) : stored;
         // A hold can be too long because the setting was lowered, or because a clock was ahead.
@@ -177,6 +181,11 @@ final class KeyCompaction {
     private void remove(long clean, Superseded superseded) throws IOException {
         expiresMs = Compaction.NEVER;
         roundEnd = clean;
+        if (before.cleanOffset() < clean
+                && knownGaps.within(before.cleanOffset(), clean).offsets() > 0) {
+            // A restored log has the gaps of its source's compactions, but not their holds.
+            staleUntilMs = Compaction.NEVER;
+        }
         long _ = scan.visit(0, clean, (offset, record, appendedMs) -> judge(offset, record, appendedMs, superseded));
         before = new Compaction(OffsetRanges.NONE, clean, nowMs, expiresMs, holds());
         staleUntilMs = 0;
