@@ -2,6 +2,10 @@ package io.walnut.chaos.bugs;
 
 import io.walnut.node.kafka.wire.KafkaRequest;
 import io.walnut.node.service.ServiceException;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.command.Command;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.OffsetCommitRequest;
@@ -34,5 +38,13 @@ public class KafkaBugs extends BugHelper {
         request.body().data().topics().stream()
                 .flatMap(topic -> topic.partitions().stream())
                 .forEach(partition -> partition.setCommittedOffset(partition.committedOffset() - 1));
+    }
+
+    /** Returns what the end of a transaction returns if it succeeds. */
+    public Result success(Command.EndTransaction end) {
+        return end.endsEpoch()
+                ? new Result.Initialized(new ProducerEpoch(
+                        end.producer().producerId(), end.producer().epoch() + 1))
+                : new Result.Appends(List.of());
     }
 }
