@@ -339,3 +339,24 @@ groups:
             {{ if $labels.cursor }}Cursor {{ $labels.cursor }} of log {{ $labels.log }}{{ else }}A cursor that the metrics do not name{{ end }}
             is {{ $value | humanizeDuration }} behind.
           runbook_url: docs/operate/runbooks.md#walnutconsumerlaghigh
+      - alert: WalnutJobsFailing
+        expr: >-
+          max by (namespace, job, log, cursor)
+          (increase(walnut_queue_dead_letters_total[15m]) + increase(walnut_queue_trimmed_jobs_total[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Jobs have ended without being acknowledged.
+          description: Jobs of queue {{ $labels.cursor }} of log {{ $labels.log }} have become dead letters, or were trimmed.
+          runbook_url: docs/operate/runbooks.md#walnutjobsfailing
+      - alert: WalnutDeadLettersStuck
+        expr: max by (namespace, job, log, cursor) (walnut_queue_dead_pending_jobs) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The leader cannot write dead letters.
+          description: >-
+            {{ if $labels.cursor }}Queue {{ $labels.cursor }} of log {{ $labels.log }}{{ else }}A queue that the metrics do not name{{ end }}
+            has {{ $value }} failed jobs without a dead letter.
+          runbook_url: docs/operate/runbooks.md#walnutdeadlettersstuck

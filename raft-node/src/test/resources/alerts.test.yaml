@@ -35,6 +35,24 @@ tests:
           - {labels: '{alertname="WalnutConsumerStuck", log="l", cursor="bad"}', value: 1}
           - {labels: '{alertname="WalnutConsumerStuck", job="bad-unnamed"}', value: 1}
           - {labels: '{alertname="WalnutConsumerLagHigh", log="l", cursor="bad-slow"}', value: 1}
+  - name: queues whose jobs fail, or whose dead letters are not written
+    interval: 1m
+    input_series:
+      - {series: 'walnut_queue_dead_letters_total{log="l", cursor="bad-letters"}', values: 3x5 4x5}
+      - {series: 'walnut_queue_trimmed_jobs_total{log="l", cursor="bad-letters"}', values: 0x11}
+      - {series: 'walnut_queue_dead_letters_total{log="l", cursor="bad-trim"}', values: 0x11}
+      - {series: 'walnut_queue_trimmed_jobs_total{log="l", cursor="bad-trim"}', values: 0x5 1x5}
+      - {series: 'walnut_queue_dead_letters_total{log="l", cursor="good"}', values: 3x11}
+      - {series: 'walnut_queue_trimmed_jobs_total{log="l", cursor="good"}', values: 3x11}
+      - {series: 'walnut_queue_dead_pending_jobs{log="l", cursor="bad"}', values: 1x11}
+      - {series: 'walnut_queue_dead_pending_jobs{log="l", cursor="good"}', values: 0x7 1x3}
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="WalnutJobsFailing", log="l", cursor="bad-letters"}', value: 1}
+          - {labels: '{alertname="WalnutJobsFailing", log="l", cursor="bad-trim"}', value: 1}
+          - {labels: '{alertname="WalnutDeadLettersStuck", log="l", cursor="bad"}', value: 1}
   - name: clusters of which no node answers, also if none ever has
     interval: 1m
     input_series:

@@ -1,7 +1,6 @@
 package io.walnut.client;
 
 import io.walnut.protocol.v1.AppendAllRequest;
-import io.walnut.protocol.v1.AppendAllResponse;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.EncodedBatch;
@@ -83,12 +82,24 @@ final class AtomicAppends {
     }
 
     List<Appended> append(AppendAllRequest request) {
+        return append(
+                request,
+                (stamped, end) -> caller.call(LogServiceGrpc.getAppendAllMethod(), stamped, end)
+                        .getAppendsList());
+    }
+
+    /** Makes the call that carries the stamped batches. */
+    interface Sender {
+        List<AppendResponse> send(AppendAllRequest stamped, Deadline end);
+    }
+
+    List<Appended> append(AppendAllRequest request, Sender sender) {
         Stamps stamps = Objects.requireNonNullElseGet(idle.pollFirst(), Stamps::new);
         if (stamps.producer.isStale()) {
             stamps.nextEpoch(); // one of its logs may have forgotten it
         }
         try {
-            List<Appended> appended = append(request, stamps, cluster.newDeadline());
+            List<Appended> appended = append(request, sender, stamps, cluster.newDeadline());
             reuse(stamps);
             return appended;
         } catch (WalnutException e) {
@@ -107,10 +118,10 @@ final class AtomicAppends {
         boolean unused = idle.offerFirst(stamps);
     }
 
-    private List<Appended> append(AppendAllRequest request, Stamps stamps, Deadline end) {
+    private List<Appended> append(AppendAllRequest request, Sender sender, Stamps stamps, Deadline end) {
         while (true) {
             try {
-                return send(request, stamps, end);
+                return send(request, sender, stamps, end);
             } catch (WalnutException.OutOfSequence e) {
                 if (e.mayHaveBeenApplied()) {
                     throw e;
@@ -122,18 +133,18 @@ final class AtomicAppends {
         }
     }
 
-    private List<Appended> send(AppendAllRequest unstamped, Stamps stamps, Deadline end) {
+    private List<Appended> send(AppendAllRequest unstamped, Sender sender, Stamps stamps, Deadline end) {
         AppendAllRequest.Builder stamped = unstamped.toBuilder();
         stamped.getAppendsBuilderList().forEach(append -> append.setProducer(stamps.next(append.getLog())));
         AppendAllRequest request = stamped.build();
         try {
-            AppendAllResponse answer = caller.call(LogServiceGrpc.getAppendAllMethod(), guarded(request), end);
+            List<AppendResponse> answer = sender.send(guarded(request), end);
             request.getAppendsList().forEach(stamps::appended);
             if (request.getAppendsList().stream().anyMatch(AppendRequest::hasIdempotencyKey)
-                    && answer.getAppendsList().stream().anyMatch(AppendResponse::getDuplicate)) {
+                    && answer.stream().anyMatch(AppendResponse::getDuplicate)) {
                 stamps.nextEpoch(); // a repeated key has not advanced the sequence, but a retry has
             }
-            return answer.getAppendsList().stream().map(Appended::of).toList();
+            return answer.stream().map(Appended::of).toList();
         } catch (WalnutException e) {
             List<AppendAttempts> attempts = request.getAppendsList().stream()
                     .map(append -> new AppendAttempts(append.getLog(), append.getProducer()))

@@ -45,6 +45,8 @@ final class ClientErrors {
         table.put(ErrorCode.ERROR_CODE_CURSOR_LEASED, refused(WalnutException.CursorLeased::new));
         table.put(ErrorCode.ERROR_CODE_UNAUTHENTICATED, refused(WalnutException.Unauthenticated::new));
         table.put(ErrorCode.ERROR_CODE_PERMISSION_DENIED, refused(WalnutException.PermissionDenied::new));
+        table.put(ErrorCode.ERROR_CODE_QUEUE_NOT_FOUND, refused(WalnutException.QueueNotFound::new));
+        table.put(ErrorCode.ERROR_CODE_LOCK_LOST, refused(WalnutException.LockLost::new));
         table.put(ErrorCode.ERROR_CODE_REFUSED, refused(WalnutException.Refused::new));
         table.put(ErrorCode.ERROR_CODE_HEAP_FULL, refused(WalnutException.HeapFull::new));
         table.put(ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH, temporary(WalnutException.ChecksumMismatch::new));

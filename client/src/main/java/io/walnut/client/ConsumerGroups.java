@@ -12,6 +12,7 @@ import io.walnut.protocol.v1.SeekGroupRequest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
@@ -28,7 +29,9 @@ public final class ConsumerGroups {
         /** They are {@linkplain Worker workers}. */
         WORKER,
         /** They are Kafka's consumers. */
-        KAFKA
+        KAFKA,
+        /** They take the jobs of a {@link JobQueue}, or are a Kafka share group. The lag is the number of unfinished jobs. */
+        QUEUE
     }
 
     /**
@@ -108,6 +111,15 @@ public final class ConsumerGroups {
                         .toList());
     }
 
+    /** Returns the sums over all logs in which a group is a queue, with the settings of the first one. Empty if it is none. */
+    public Optional<QueueStatus> queue(String group) {
+        var request = DescribeGroupRequest.newBuilder().setName(group).build();
+        return Optional.of(caller.call(GroupServiceGrpc.getDescribeGroupMethod(), request)
+                        .getQueuesList())
+                .filter(queues -> !queues.isEmpty())
+                .map(QueueStatus::of);
+    }
+
     /**
      * Moves a group.
      *
@@ -157,6 +169,7 @@ public final class ConsumerGroups {
         Kind kind = switch (totals.getKind()) {
             case CONSUMER_KIND_WORKER -> Kind.WORKER;
             case CONSUMER_KIND_KAFKA -> Kind.KAFKA;
+            case CONSUMER_KIND_QUEUE -> Kind.QUEUE;
             case CONSUMER_KIND_CURSOR, UNRECOGNIZED -> Kind.CURSOR;
         };
         return new Summary(

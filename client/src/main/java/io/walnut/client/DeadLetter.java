@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Describes a record that a {@link Worker} has given up. In the dead-letter log, the record has its own key, value and headers, followed by
+ * Describes a record that a {@link Worker} or a {@link JobQueue} has given up. In the dead-letter log, the record has its own key, value and headers, followed by
  * this description as text in the headers {@code walnut-dead-letter-log}, {@code -offset}, {@code -group}, {@code -attempts}, {@code -error}
  * and {@code -complete}.
  *

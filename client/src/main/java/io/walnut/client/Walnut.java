@@ -69,7 +69,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     private final AdminCalls admin;
     private final ScheduledExecutorService timer;
     final OpenPipelines pipelines;
-    private final AtomicAppends atomicAppends;
+    final AtomicAppends atomicAppends;
     private final Set<LogReader> readers = ConcurrentHashMap.newKeySet();
     private final Set<RecordSubscription> subscriptions = ConcurrentHashMap.newKeySet();
     /** The names that {@link #append} has found to be topics. */
@@ -933,6 +933,12 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     /** Returns the state of the cluster as one node sees it, without blocking; see {@link #status(String)}. */
     public CompletableFuture<ClusterStatus> statusAsync(String endpoint) {
         return async.supply(() -> status(endpoint));
+    }
+
+    /** Returns a queue of a log or topic, without asking the cluster. {@link JobQueue#create} creates it. */
+    public JobQueue queue(String log, String name) {
+        cluster.transport().checkOpen();
+        return new JobQueue(this, LogNames.check(log), LogNames.checkCursor(name));
     }
 
     /** Returns the calls on consumer groups. */

@@ -87,6 +87,8 @@ public abstract sealed class WalnutException extends RuntimeException {
                     IdempotencyConflict,
                     CursorMoved,
                     CursorLeased,
+                    QueueNotFound,
+                    LockLost,
                     Unauthenticated,
                     PermissionDenied,
                     Refused {
@@ -191,6 +193,27 @@ public abstract sealed class WalnutException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
         CursorLeased(Facts facts) {
+            super(facts);
+        }
+    }
+
+    /** Thrown if the log or topic has no queue of that name. */
+    public static final class QueueNotFound extends InvalidRequest {
+        private static final long serialVersionUID = 1L;
+
+        QueueNotFound(Facts facts) {
+            super(facts);
+        }
+    }
+
+    /**
+     * Thrown if the receipt of a job is no longer valid: the job has been settled, was delivered again after its lock had expired, or its
+     * record is gone. If {@link #mayHaveBeenApplied}, an earlier attempt of the same call may have settled it.
+     */
+    public static final class LockLost extends InvalidRequest {
+        private static final long serialVersionUID = 1L;
+
+        LockLost(Facts facts) {
             super(facts);
         }
     }

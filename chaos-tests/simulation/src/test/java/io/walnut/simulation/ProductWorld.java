@@ -15,6 +15,7 @@ import io.walnut.simulation.operator.OlderVolumes;
 import io.walnut.simulation.operator.Takeovers;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Administration;
+import io.walnut.simulation.workload.Jobs;
 import io.walnut.simulation.workload.Mishaps;
 import io.walnut.simulation.workload.Reading;
 import io.walnut.simulation.workload.Recipes;
@@ -118,6 +119,7 @@ public final class ProductWorld implements World {
                 new Writing(scene, "Writer 2"),
                 new KafkaClients(scene),
                 new Recipes(scene),
+                new Jobs(scene),
                 new TopicUse(scene));
         var weights = new SplittableRandom(weightSeed);
         actions.clear();

@@ -27,6 +27,7 @@ import io.walnut.cli.options.RootCommand;
 import io.walnut.cli.output.ExitCode;
 import io.walnut.cli.output.Terminal;
 import io.walnut.cli.promote.PromoteCommand;
+import io.walnut.cli.queue.QueueCommand;
 import io.walnut.cli.read.ReadCommand;
 import io.walnut.cli.restore.RestoreCommand;
 import io.walnut.cli.selftest.SelftestCommand;
@@ -131,7 +132,9 @@ public final class WalnutCli {
      */
     public static CommandLine commandLineFor(Terminal terminal, String... args) {
         Supplier<Object> named = args.length == 0 ? null : commands(terminal).get(args[0]);
-        return named == null ? commandLine(terminal) : RootCommand.with(terminal, named.get());
+        CommandLine walnut = named == null ? commandLine(terminal) : RootCommand.with(terminal, named.get());
+        // An argument such as @file belongs to the program that 'queue work' runs.
+        return walnut.setExpandAtFiles(!command(args).equals("queue"));
     }
 
     private static Map<String, Supplier<Object>> commands(Terminal terminal) {
@@ -145,6 +148,7 @@ public final class WalnutCli {
         commands.put("trim", () -> new TrimCommand(terminal));
         commands.put("cursor", () -> CursorCommand.withSubcommands(terminal));
         commands.put("group", () -> GroupCommand.withSubcommands(terminal));
+        commands.put("queue", () -> QueueCommand.withSubcommands(terminal));
         commands.put("user", () -> UserCommand.withSubcommands(terminal));
         commands.put("acl", () -> AclCommand.withSubcommands(terminal));
         commands.put("cluster", () -> ClusterCommand.withSubcommands(terminal));

@@ -14,8 +14,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.common.hash.Hashing;
 import io.walnut.client.Header;
+import io.walnut.client.JobQueue;
 import io.walnut.client.LogReader;
 import io.walnut.client.LogSettings;
+import io.walnut.client.QueueSettings;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
@@ -173,6 +175,22 @@ class RestoreLogTest {
         run(0, "cluster", "hash", "--endpoints", cluster.endpoints());
         await("the audit log has the import", () -> audited().contains("to_offset: 1004"));
         assertThat(audited()).doesNotContain("secret");
+    }
+
+    @Test
+    void aQueueReturnsWithItsUnfinishedJobs() throws Exception {
+        walnut.createLog("jobs");
+        walnut.append("jobs", keyed(0), keyed(1), keyed(2), keyed(3));
+        JobQueue queue = walnut.queue("jobs", "q");
+        queue.create(QueueSettings.DEFAULTS.withMaxAttempts(7));
+        queue.ack(queue.take(3, Duration.ZERO).get(1));
+        backUp();
+        restore(0, "jobs", "jobs-again");
+        JobQueue restored = walnut.queue("jobs-again", "q");
+        assertThat(restored.describe().maxAttempts()).isEqualTo(7);
+        assertThat(restored.take(10, Duration.ZERO))
+                .extracting(job -> job.record().offset())
+                .containsExactly(0L, 2L, 3L);
     }
 
     private static String audited() {

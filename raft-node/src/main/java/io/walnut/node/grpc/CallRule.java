@@ -7,6 +7,7 @@ import io.walnut.protocol.v1.AccessServiceGrpc;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.GroupServiceGrpc;
 import io.walnut.protocol.v1.LogServiceGrpc;
+import io.walnut.protocol.v1.QueueServiceGrpc;
 import io.walnut.protocol.v1.TopicServiceGrpc;
 
 /** How the calls of a gRPC service are authorized. A server with a service that has no rule does not start. */
@@ -25,6 +26,7 @@ enum CallRule {
             case LogServiceGrpc.SERVICE_NAME,
                     TopicServiceGrpc.SERVICE_NAME,
                     GroupServiceGrpc.SERVICE_NAME,
+                    QueueServiceGrpc.SERVICE_NAME,
                     AccessServiceGrpc.SERVICE_NAME,
                     ClusterServiceGrpc.SERVICE_NAME -> SERVICE_LAYER;
             case ServerReflectionGrpc.SERVICE_NAME -> STATUS;

@@ -6,6 +6,7 @@ import io.grpc.stub.StreamObserver;
 import io.walnut.node.service.ConsumerGroup;
 import io.walnut.node.service.GroupOperations;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.QueueOperations;
 import io.walnut.protocol.v1.ConsumerKind;
 import io.walnut.protocol.v1.DeleteGroupRequest;
 import io.walnut.protocol.v1.DeleteGroupResponse;
@@ -17,6 +18,7 @@ import io.walnut.protocol.v1.ListGroupsRequest;
 import io.walnut.protocol.v1.ListGroupsResponse;
 import io.walnut.protocol.v1.SeekGroupRequest;
 import io.walnut.protocol.v1.SeekGroupResponse;
+import io.walnut.wal.logs.QueueInfo;
 
 /** Translates the gRPC calls on consumer groups into operations of the service layer. All handlers run in virtual threads. */
 final class GroupService implements GroupServiceGrpc.AsyncService, BindableService {
@@ -65,6 +67,13 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                             .setLag(position.lag())
                             .setLagMs(position.lagMs())
                             .setMember(position.member()));
+            for (ConsumerGroup.Position position : group.positions()) {
+                QueueInfo queue = position.queue();
+                if (queue != null) {
+                    response.addQueues(
+                            QueueService.state(new QueueOperations.Status(position.log(), queue, position.lagMs())));
+                }
+            }
             return response.build();
         });
     }

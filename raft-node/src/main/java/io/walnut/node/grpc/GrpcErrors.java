@@ -120,6 +120,8 @@ public final class GrpcErrors {
     private static final Map<ErrorCode, Status> STATUS = Map.ofEntries(
             Map.entry(ErrorCode.ERROR_CODE_INVALID_ARGUMENT, Status.INVALID_ARGUMENT),
             Map.entry(ErrorCode.ERROR_CODE_LOG_NOT_FOUND, Status.NOT_FOUND),
+            Map.entry(ErrorCode.ERROR_CODE_QUEUE_NOT_FOUND, Status.NOT_FOUND),
+            Map.entry(ErrorCode.ERROR_CODE_LOCK_LOST, Status.ABORTED),
             Map.entry(ErrorCode.ERROR_CODE_LOG_EXISTS, Status.ALREADY_EXISTS),
             Map.entry(ErrorCode.ERROR_CODE_LOG_SEALED, Status.FAILED_PRECONDITION),
             Map.entry(ErrorCode.ERROR_CODE_OFFSET_TRIMMED, Status.OUT_OF_RANGE),

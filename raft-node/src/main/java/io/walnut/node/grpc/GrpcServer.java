@@ -69,6 +69,7 @@ public final class GrpcServer implements AutoCloseable {
                 new LogService(service, errors, hasSockets),
                 new TopicService(service, errors),
                 new GroupService(service, errors),
+                new QueueService(service, errors),
                 new AccessService(service, errors),
                 new ClusterService(service, errors),
                 health.getHealthService(),

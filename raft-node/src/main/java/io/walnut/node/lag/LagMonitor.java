@@ -6,6 +6,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.metrics.NodeMetrics.Sample;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.machine.Backlogs;
 import io.walnut.wal.logs.machine.Backlogs.Unread;
 import io.walnut.wal.logs.state.CursorState;
@@ -64,6 +65,9 @@ public final class LagMonitor implements AutoCloseable {
         for (LagMeasure measure : LagMeasure.values()) {
             metrics.seriesOfLogs(measure.metric, visibleLog -> series(measure, visibleLog));
         }
+        for (QueueMeasure measure : QueueMeasure.values()) {
+            metrics.seriesOfLogs(measure.metric, visibleLog -> series(measure, visibleLog));
+        }
         metrics.series(
                 Metric.WALNUT_CURSOR_MEASUREMENT_AGE_SECONDS,
                 () -> latest().stream()
@@ -83,6 +87,11 @@ public final class LagMonitor implements AutoCloseable {
     }
 
     List<Sample> series(LagMeasure measure, Predicate<String> visibleLog) {
+        return latest().map(report -> report.series(measure, namedCursors, visibleLog))
+                .orElse(List.of());
+    }
+
+    List<Sample> series(QueueMeasure measure, Predicate<String> visibleLog) {
         return latest().map(report -> report.series(measure, namedCursors, visibleLog))
                 .orElse(List.of());
     }
@@ -175,7 +184,15 @@ public final class LagMonitor implements AutoCloseable {
                     stalledMs = Math.max(stalledMs, Math.min(before.stalledMs() + elapsedMs, nowMs - log.createdMs()));
                 }
             }
-            ranking.add(new LagReading(log.name(), cursor, offset, backlog.records(), backlog.ageMs(nowMs), stalledMs));
+            QueueInfo queue = logs.queue(log.id(), cursor, nowMs).orElse(null);
+            if (queue == null) {
+                ranking.add(new LagReading(
+                        log.name(), cursor, offset, backlog.records(), backlog.ageMs(nowMs), stalledMs, null));
+            } else { // A job cannot be late before its delay is over.
+                stalledMs = Math.clamp(backlog.ageMs(nowMs) - queue.settings().delayMs(), 0, stalledMs);
+                ranking.add(new LagReading(
+                        log.name(), cursor, offset, queue.depth(), backlog.ageMs(nowMs), stalledMs, queue));
+            }
         }
     }
 }

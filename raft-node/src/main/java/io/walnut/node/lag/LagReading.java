@@ -1,13 +1,24 @@
 package io.walnut.node.lag;
 
+import io.walnut.wal.logs.QueueInfo;
+import org.jspecify.annotations.Nullable;
+
 /**
  * The lag of one cursor at the time of a measurement.
  *
- * @param records the number of records that it has not passed
+ * @param records the number of records that it has not passed; for a queue, that of its unfinished jobs
  * @param lagMs the age of the oldest of those records
  * @param stalledMs how long it has stayed at this offset while there was a record to read
+ * @param queue null unless the cursor is a queue
  */
-public record LagReading(String log, String cursor, long offset, long records, long lagMs, long stalledMs) {
+public record LagReading(
+        String log,
+        String cursor,
+        long offset,
+        long records,
+        long lagMs,
+        long stalledMs,
+        @Nullable QueueInfo queue) {
     /** Names have no spaces, so this identifies the cursor. */
     static String key(String log, String cursor) {
         return log + " " + cursor;

@@ -1,6 +1,7 @@
 package io.walnut.node.lag;
 
 import io.walnut.node.metrics.NodeMetrics.Sample;
+import io.walnut.wal.logs.QueueInfo;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
@@ -37,6 +38,24 @@ public record LagReport(long measuredMs, boolean complete, List<LagReading> wors
             }
         }
         series.add(Sample.of(worstOfOthers, "", ""));
+        return series;
+    }
+
+    /** Returns a series for each of the first {@code limit} queues whose log is visible. For a gauge, one without names has the sum of the others. */
+    List<Sample> series(QueueMeasure measure, int limit, Predicate<String> visibleLog) {
+        List<Sample> series = new ArrayList<>();
+        double others = 0;
+        for (LagReading reading : worst) {
+            QueueInfo queue = reading.queue();
+            if (queue != null && series.size() < limit && visibleLog.test(reading.log())) {
+                series.add(Sample.of(measure.of(queue), reading.cursor(), reading.log()));
+            } else if (queue != null) {
+                others += measure.of(queue);
+            }
+        }
+        if (others > 0 && !measure.isTotal()) {
+            series.add(Sample.of(others, "", ""));
+        }
         return series;
     }
 }

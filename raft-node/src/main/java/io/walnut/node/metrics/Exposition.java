@@ -69,7 +69,7 @@ public final class Exposition implements MultiCollector {
         List<MetricSnapshot> all = new ArrayList<>();
         dropwizard.collect().forEach(snapshot -> all.add(withHelp(snapshot)));
         metrics.histograms.forEach((metric, histogram) -> all.add(histogram(metric, histogram)));
-        metrics.series.forEach((metric, samples) -> all.add(gauge(metric, samples.apply(visibleLog))));
+        metrics.series.forEach((metric, samples) -> all.add(series(metric, samples.apply(visibleLog))));
         Labels versions = Labels.of(List.copyOf(build.keySet()), List.copyOf(build.values()));
         all.add(new InfoSnapshot(
                 metadata(Metric.WALNUT_BUILD_INFO), List.of(new InfoSnapshot.InfoDataPointSnapshot(versions))));
@@ -100,7 +100,17 @@ public final class Exposition implements MultiCollector {
                         .build()));
     }
 
-    private static MetricSnapshot gauge(Metric metric, List<Sample> samples) {
+    private static MetricSnapshot series(Metric metric, List<Sample> samples) {
+        if (metric.toString().endsWith("_total")) {
+            return new CounterSnapshot(
+                    metadata(metric),
+                    samples.stream()
+                            .map(sample -> CounterSnapshot.CounterDataPointSnapshot.builder()
+                                    .labels(labels(metric, sample))
+                                    .value(sample.value())
+                                    .build())
+                            .toList());
+        }
         if (metric.toString().endsWith("_info")) {
             return new InfoSnapshot(
                     metadata(metric),

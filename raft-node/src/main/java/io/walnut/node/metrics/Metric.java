@@ -92,7 +92,12 @@ public enum Metric {
 
     WALNUT_READ_RECORDS_TOTAL(CLIENTS, COUNTER, "Records sent to readers and tails."),
     WALNUT_READ_BYTES_TOTAL(CLIENTS, COUNTER, "Bytes sent to readers and tails."),
-    WALNUT_CURSOR_LAG_RECORDS(CURSORS, GAUGE, "Records that the cursor has not passed.", "cursor", "log"),
+    WALNUT_CURSOR_LAG_RECORDS(
+            CURSORS,
+            GAUGE,
+            "Records that the cursor has not passed; for a queue, its unfinished jobs.",
+            "cursor",
+            "log"),
     WALNUT_CURSOR_LAG_SECONDS(
             CURSORS,
             GAUGE,
@@ -106,6 +111,15 @@ public enum Metric {
             "cursor",
             "log"),
     WALNUT_CURSOR_MEASUREMENT_AGE_SECONDS(CURSORS, GAUGE, "Time since this node measured the lag of cursors."),
+    WALNUT_QUEUE_LOCKED_JOBS(CURSORS, GAUGE, "Jobs that consumers are working on.", "cursor", "log"),
+    WALNUT_QUEUE_RETRYING_JOBS(CURSORS, GAUGE, "Jobs that wait for a further attempt.", "cursor", "log"),
+    WALNUT_QUEUE_DEAD_PENDING_JOBS(
+            CURSORS, GAUGE, "Failed jobs whose dead letters are not written yet.", "cursor", "log"),
+    WALNUT_QUEUE_REDELIVERIES_TOTAL(CURSORS, COUNTER, "Deliveries of jobs after their first attempt.", "cursor", "log"),
+    WALNUT_QUEUE_DEAD_LETTERS_TOTAL(
+            CURSORS, COUNTER, "Jobs that have become dead letters, or were dropped instead.", "cursor", "log"),
+    WALNUT_QUEUE_TRIMMED_JOBS_TOTAL(
+            CURSORS, COUNTER, "Unfinished jobs that a trim or retention has removed.", "cursor", "log"),
     WALNUT_TAILS_OPEN(CLIENTS, GAUGE, "Open tail calls."),
     WALNUT_CONNECTIONS_OPEN(CLIENTS, GAUGE, "Connections to the client port."),
     WALNUT_CONNECTIONS_HELD_BYTES(CLIENTS, GAUGE, "Memory held by waiting requests and unread answers."),

@@ -117,7 +117,7 @@ public final class NodeMetrics {
         });
     }
 
-    /** Registers a gauge with any number of series. */
+    /** Registers a gauge or a counter with any number of series. */
     public void series(Metric metric, Supplier<List<Sample>> samples) {
         series.put(metric, _ -> samples.get());
     }

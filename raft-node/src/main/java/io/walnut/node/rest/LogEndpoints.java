@@ -73,6 +73,11 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
             case GET_CURSOR -> getCursor(call, request);
             case COMMIT_CURSOR -> commitCursor(call, request);
             case REMOVE_CURSOR -> removeCursor(call, request);
+            case CONFIGURE_QUEUE -> new QueueEndpoints(service).configure(call, request);
+            case DESCRIBE_QUEUE -> new QueueEndpoints(service).describe(call, request);
+            case DELETE_QUEUE -> new QueueEndpoints(service).delete(call, request);
+            case TAKE_JOBS -> new QueueEndpoints(service).take(call, request);
+            case SETTLE_JOBS -> new QueueEndpoints(service).settle(call, request, body, maxBatchBytes);
             case GET_OPENAPI -> openApi();
             case READY -> throw invalid("expected the path " + RestRoute.READY.path + " without a query");
             case READ, TAIL -> throw new IllegalArgumentException(request.route() + " is streamed");

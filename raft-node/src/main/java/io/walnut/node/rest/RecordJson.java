@@ -37,6 +37,13 @@ final class RecordJson {
     static void write(JsonGenerator json, @Nullable String partition, BatchView record, long offset, long timestampMs)
             throws IOException {
         json.writeStartObject();
+        writeFields(json, partition, record, offset, timestampMs);
+        json.writeEndObject();
+    }
+
+    static void writeFields(
+            JsonGenerator json, @Nullable String partition, BatchView record, long offset, long timestampMs)
+            throws IOException {
         if (partition != null) {
             json.writeStringField("log", partition);
         }
@@ -50,7 +57,6 @@ final class RecordJson {
         if (record.headerCount() > 0) {
             writeHeaders(json, record);
         }
-        json.writeEndObject();
     }
 
     private static void writeHeaders(JsonGenerator json, BatchView record) throws IOException {

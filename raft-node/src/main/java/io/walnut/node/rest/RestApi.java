@@ -135,6 +135,8 @@ public final class RestApi implements RestPort.Handler {
             if (isHandshake(exchange)) {
                 exchange.respond(new RestResponse(
                         200, Map.of("allow", "POST", "webhook-allowed-origin", "*", "webhook-allowed-rate", "*"), ""));
+            } else if (route == RestRoute.TAKE_JOBS) {
+                new QueueEndpoints(service).poll(call, request, exchange, changes);
             } else if (route.isChange()) {
                 RestRequest change = route == RestRoute.WEB_HOOK
                         ? request.with(WebHookDelivery.headersOf(exchange, urlToken(exchange, request)))

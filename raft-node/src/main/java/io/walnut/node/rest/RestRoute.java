@@ -43,6 +43,21 @@ enum RestRoute {
     COMMIT_CURSOR(
             "PUT", "/v1/cursors/", ServiceOperation.MOVE_CURSOR, "cursor offset position", "walnut-expected-offset"),
     REMOVE_CURSOR("DELETE", "/v1/cursors/", ServiceOperation.REMOVE_CURSOR, "cursor", "walnut-expected-offset"),
+    CONFIGURE_QUEUE(
+            "PUT",
+            "/v1/queues/",
+            ServiceOperation.CONFIGURE_QUEUE,
+            "queue lock_ms max_attempts backoff_ms delay_ms dead_letter_log start",
+            ""),
+    DESCRIBE_QUEUE("GET", "/v1/queues/", ServiceOperation.DESCRIBE, "queue", ""),
+    DELETE_QUEUE("DELETE", "/v1/queues/", ServiceOperation.REMOVE_CURSOR, "queue", ""),
+    TAKE_JOBS("POST", "/v1/jobs/", ServiceOperation.MOVE_CURSOR, "queue limit lock_ms wait_ms", "idempotency-key"),
+    SETTLE_JOBS(
+            "POST",
+            "/v1/settlements/",
+            ServiceOperation.MOVE_CURSOR,
+            "queue receipt outcome delay_ms lock_ms error result_log key format",
+            "content-type traceparent"),
     GET_OPENAPI("GET", "/v1/openapi.yaml", ServiceOperation.STATUS, "", ""),
     /** Needs no permission. */
     READY("GET", "/readyz", ServiceOperation.STATUS, "", "");

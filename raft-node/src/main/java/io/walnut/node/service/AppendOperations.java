@@ -16,6 +16,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.KeyChecks;
+import io.walnut.wal.logs.command.Settlement;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -208,7 +209,7 @@ public final class AppendOperations {
             call.authorize(ServiceOperation.MOVE_CURSOR, update.log());
         }
         leader.requireLeader();
-        long bytes = checkParts(batches, updates);
+        long bytes = checkParts(batches, updates, 0);
         if (batches.size() == 1 && updates.isEmpty() && batches.getFirst().hasKeys()) { // it can share an entry
             return List.of(wait.forChange(call, appendAuthorized(call, batches.getFirst(), null, () -> {})));
         }
@@ -219,7 +220,21 @@ public final class AppendOperations {
             moves.add(update.toMove(log));
         }
         List<Quotas.Use> uses = admit(call, batches);
-        return repeatWhileStale(() -> applyAll(call, batches, uses, moves, bytes));
+        return repeatWhileStale(() -> applyAll(call, batches, uses, moves, List.of(), bytes));
+    }
+
+    /** Like {@link #appendAll}, with settlements that the caller is allowed to make. */
+    List<AppendReceipt> appendAndSettle(CallContext call, List<NewBatch> batches, List<Settlement> settlements)
+            throws ServiceException {
+        for (NewBatch batch : batches) {
+            authorize(call, batch);
+        }
+        long bytes = checkParts(
+                batches,
+                List.of(),
+                settlements.stream().mapToLong(Settlement::sizeBytes).sum());
+        List<Quotas.Use> uses = admit(call, batches);
+        return repeatWhileStale(() -> applyAll(call, batches, uses, List.of(), settlements, bytes));
     }
 
     /** Repeats an append that was refused only because its keys must be looked up again. */
@@ -236,7 +251,12 @@ public final class AppendOperations {
     }
 
     private List<AppendReceipt> applyAll(
-            CallContext call, List<NewBatch> batches, List<Quotas.Use> uses, List<Command.CursorMove> moves, long bytes)
+            CallContext call,
+            List<NewBatch> batches,
+            List<Quotas.Use> uses,
+            List<Command.CursorMove> moves,
+            List<Settlement> settlements,
+            long bytes)
             throws ServiceException {
         List<AppendItem> items = new ArrayList<>(batches.size());
         for (int i = 0; i < batches.size(); i++) {
@@ -253,7 +273,7 @@ public final class AppendOperations {
                     .withKeys(item.keys().withoutFingerprints()));
         }
         var result = (Result.Appends)
-                wait.forChange(call, leader.apply(new Command.Transaction(leader.nowMs(), items, moves)));
+                wait.forChange(call, leader.apply(new Command.Transaction(leader.nowMs(), items, moves, settlements)));
         List<AppendReceipt> receipts = new ArrayList<>(items.size());
         for (int i = 0; i < items.size(); i++) {
             Result.AppendOutcome outcome = result.outcomes().get(i);
@@ -270,7 +290,8 @@ public final class AppendOperations {
     }
 
     /** Returns the encoded size of the parts, without flags and record times. */
-    private long checkParts(List<NewBatch> batches, List<CursorUpdate> updates) throws ServiceException {
+    private long checkParts(List<NewBatch> batches, List<CursorUpdate> updates, long otherBytes)
+            throws ServiceException {
         int parts = batches.size() + updates.size();
         if (parts == 0) {
             throw ServiceException.invalid("the call has 0 batches and moves of cursors; expected 1 to " + MAX_PARTS);
@@ -280,16 +301,18 @@ public final class AppendOperations {
                     + " batches and moves of cursors; the limit for one call is " + MAX_PARTS + ": send fewer at once");
         }
         Set<String> names = new HashSet<>();
-        long bytes = updates.stream()
-                .mapToLong(
-                        update -> CursorOperations.MOVE_BYTES + update.cursor().length())
-                .sum();
+        long bytes = otherBytes
+                + updates.stream()
+                        .mapToLong(update ->
+                                CursorOperations.MOVE_BYTES + update.cursor().length())
+                        .sum();
         for (NewBatch batch : batches) {
             if ((batch.producer() == null) != (batches.getFirst().producer() == null)) {
                 throw ServiceException.invalid("some appends have a producer and others have none; a retry would append"
                         + " the latter again");
             }
             if (updates.isEmpty()
+                    && otherBytes == 0
                     && (batch.keys().idempotencyKey() == null)
                             != (batches.getFirst().keys().idempotencyKey() == null)) {
                 throw ServiceException.invalid(

@@ -1,6 +1,7 @@
 package io.walnut.node.service;
 
 import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.QueueSettings;
 import java.util.Optional;
 
 /** Checks the arguments that several operations share. Protocols have unsigned numbers, so a negative one is reported as too large. */
@@ -25,6 +26,14 @@ final class ArgumentChecks {
         if (offset < 0) {
             throw ServiceException.invalid(
                     "offset " + Long.toUnsignedString(offset) + " exceeds the largest offset, " + Long.MAX_VALUE);
+        }
+    }
+
+    static void checkDuration(String what, long durationMs, long leastMs) throws ServiceException {
+        try {
+            QueueSettings.checkDuration(what, durationMs, leastMs);
+        } catch (IllegalArgumentException e) {
+            throw ServiceException.invalid(String.valueOf(e.getMessage()));
         }
     }
 

@@ -117,7 +117,7 @@ final class BatchCheck {
         }
     }
 
-    private static int crc32c(ByteBuffer bytes) {
+    static int crc32c(ByteBuffer bytes) {
         CRC32C crc = new CRC32C();
         if (bytes.hasArray()) {
             crc.update(bytes.array(), bytes.arrayOffset() + bytes.position(), bytes.remaining());

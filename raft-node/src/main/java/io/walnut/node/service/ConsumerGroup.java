@@ -1,9 +1,11 @@
 package io.walnut.node.service;
 
+import io.walnut.wal.logs.QueueInfo;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Consumers that share their positions: workers, the members of a Kafka group, or programs that move a cursor themselves.
+ * Consumers that share their positions: workers, the members of a Kafka group, the consumers of a queue, or programs that move a cursor themselves.
  *
  * @param name the name of its cursors. That of a Kafka group begins with {@link #KAFKA_PREFIX}
  * @param positions in the logs that the caller may see, by topic and partition
@@ -11,11 +13,15 @@ import java.util.List;
 public record ConsumerGroup(String name, Kind kind, List<Member> members, List<Position> positions) {
     public static final String KAFKA_PREFIX = "kafka/";
 
+    /** Begins the name of the queue of a Kafka share group. */
+    public static final String SHARE_PREFIX = "share/";
+
     /** How the consumers keep their positions. */
     public enum Kind {
         CURSOR,
         WORKER,
-        KAFKA
+        KAFKA,
+        QUEUE
     }
 
     /**
@@ -32,9 +38,17 @@ public record ConsumerGroup(String name, Kind kind, List<Member> members, List<P
      * @param topic the topic of the log, or else the name of the log
      * @param lagMs the age of the oldest unread record
      * @param member the id of the member that has the log, or empty
+     * @param queue null unless the position is that of a queue, whose lag is the number of its unfinished jobs
      */
     public record Position(
-            String log, String topic, long offset, long endOffset, long lag, long lagMs, String member) {}
+            String log,
+            String topic,
+            long offset,
+            long endOffset,
+            long lag,
+            long lagMs,
+            String member,
+            @Nullable QueueInfo queue) {}
 
     public long aliveMembers() {
         return members.stream().filter(Member::alive).count();

@@ -96,6 +96,7 @@ public final class CursorOperations {
     /** Atomic for as many logs as a {@link TopicScan} reads, unless {@code limits.entry-size} is very small. */
     private void applyAll(CallContext call, String cursor, List<LogOffset> targets) throws ServiceException {
         ArgumentChecks.checkCursorName(cursor);
+        QueueOperations.authorizeName(call, ServiceOperation.MOVE_CURSOR, cursor);
         int perEntry = Math.clamp(entryBytes / (MOVE_BYTES + cursor.length()), 1, TopicScan.MAX_PARTITIONS);
         for (int done = 0; done < targets.size(); done += perEntry) {
             List<Command.CursorMove> moves = targets.subList(done, Math.min(targets.size(), done + perEntry)).stream()
@@ -112,6 +113,7 @@ public final class CursorOperations {
     }
 
     private LogInfo move(CallContext call, LogInfo log, Command.CursorMove move) throws ServiceException {
+        QueueOperations.authorizeName(call, ServiceOperation.MOVE_CURSOR, move.cursor());
         boolean conditional = move.expectedOffset() != Command.ANY_OFFSET || move.leaseEpoch() != Command.NO_EPOCH;
         if (!conditional && replica.stateVersion() < StateVersion.SETTINGS) {
             return wait.forChange(

@@ -5,6 +5,8 @@ import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.command.QueueRequest;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.Backlogs;
 import io.walnut.wal.logs.state.CursorState;
 import java.time.Duration;
@@ -44,6 +46,7 @@ public final class GroupOperations {
     private final LogCatalog catalog;
     private final TopicOperations topics;
     private final CursorOperations cursors;
+    private final QueueOperations queues;
     private volatile @Nullable KafkaGroups kafka;
 
     /** A part of a listing. {@code nextAfter} is the value of {@code after} for the next page, or empty. */
@@ -58,7 +61,9 @@ public final class GroupOperations {
             LogLookup lookup,
             LogCatalog catalog,
             TopicOperations topics,
-            CursorOperations cursors) {
+            CursorOperations cursors,
+            QueueOperations queues) {
+        this.queues = queues;
         this.replica = replica;
         this.leader = leader;
         this.lookup = lookup;
@@ -176,11 +181,15 @@ public final class GroupOperations {
             if (!state.owner().isEmpty()) {
                 alive.merge(state.owner(), state.isLeased(nowMs), Boolean::logicalOr);
             }
-            positions.add(position(log, state.offset(), state.isLeased(nowMs) ? state.owner() : ""));
+            positions.add(queues.status(log, name)
+                    .map(queue -> position(log, queue))
+                    .orElseGet(() -> position(log, state.offset(), state.isLeased(nowMs) ? state.owner() : "")));
         });
         ConsumerGroup.Kind kind = name.startsWith(ConsumerGroup.KAFKA_PREFIX)
                 ? ConsumerGroup.Kind.KAFKA
-                : roster.isPresent() ? ConsumerGroup.Kind.WORKER : ConsumerGroup.Kind.CURSOR;
+                : positions.stream().anyMatch(position -> position.queue() != null)
+                        ? ConsumerGroup.Kind.QUEUE
+                        : roster.isPresent() ? ConsumerGroup.Kind.WORKER : ConsumerGroup.Kind.CURSOR;
         return new ConsumerGroup(
                 name,
                 kind,
@@ -214,7 +223,20 @@ public final class GroupOperations {
                 log.endOffset(),
                 unread.records(),
                 unread.ageMs(replica.environment().millis()),
-                member);
+                member,
+                null);
+    }
+
+    private ConsumerGroup.Position position(LogInfo log, QueueOperations.Status status) {
+        return new ConsumerGroup.Position(
+                log.name(),
+                catalog.names().topicOrLog(log.name()),
+                status.queue().offset(),
+                log.endOffset(),
+                status.queue().depth(),
+                status.oldestMs(),
+                "",
+                status.queue());
     }
 
     /**
@@ -268,11 +290,31 @@ public final class GroupOperations {
                                     kafkaName(group.name()),
                                     moves.stream().collect(Collectors.toMap(Move::log, Move::to)));
                 } else {
-                    cursors.moveAll(call, group.name(), targets);
+                    moveCursorsAndQueues(call, group, targets);
                 }
             });
         }
         return moves;
+    }
+
+    private void moveCursorsAndQueues(CallContext call, ConsumerGroup group, List<LogOffset> targets)
+            throws ServiceException {
+        QueueOperations.authorizeName(call, ServiceOperation.SEEK_GROUP, group.name());
+        List<LogOffset> plain = new ArrayList<>();
+        List<QueueRequest> resets = new ArrayList<>();
+        for (LogOffset each : targets) {
+            Optional<QueueOperations.Status> status = queues.status(each.log(), group.name());
+            if (status.isEmpty()) {
+                plain.add(each);
+            } else if (status.get().queue().locked() == 0) {
+                resets.add(new QueueRequest.Reset(each.log().id(), group.name(), each.offset(), OffsetRanges.NONE));
+            } else {
+                throw ServiceException.refused("queue '" + group.name() + "' has locked jobs in log '"
+                        + each.log().name() + "'; stop its consumers, and wait until their locks have expired");
+            }
+        }
+        queues.apply(call, resets);
+        cursors.moveAll(call, group.name(), plain);
     }
 
     /** Deletes the positions of a group that has no live members. */

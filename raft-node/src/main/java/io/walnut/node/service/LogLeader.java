@@ -1,10 +1,13 @@
 package io.walnut.node.service;
 
+import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.QueueRequest;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
@@ -56,6 +59,13 @@ public interface LogLeader {
      * @throws ServiceException if the disks are full
      */
     CompletableFuture<Result> apply(Command command) throws ServiceException;
+
+    /**
+     * Applies a request to a queue, possibly in one entry with others. May block while an entry is written.
+     *
+     * @return the jobs that the request has locked. The future fails if the request is refused
+     */
+    CompletableFuture<List<JobRange>> useQueue(QueueRequest request) throws ServiceException;
 
     /**
      * Returns the time for a command. May block briefly after an election.

@@ -18,6 +18,7 @@ import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.machine.Backlogs;
 import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.machine.Queues;
 import io.walnut.wal.logs.state.CursorState;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -103,6 +104,9 @@ public interface LogReplica {
 
     /** Returns a view of the current index for measuring the lag of cursors. Do not keep it, because a snapshot may replace the index. */
     Backlogs backlogs();
+
+    /** Returns a view of the queues. Do not keep it, because a snapshot may replace the index. */
+    Queues queues();
 
     /** Returns the writer epoch of a log; 0 if the log is gone. */
     long writerEpoch(long logId);

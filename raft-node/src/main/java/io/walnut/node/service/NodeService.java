@@ -24,6 +24,9 @@ public final class NodeService implements AutoCloseable {
     private final GroupOperations groups;
     private final CoordinatorOperations coordinators;
     private final CursorOperations cursors;
+    private final QueueOperations queues;
+    private final JobOperations jobs;
+    private final DeadLetters deadLetters;
     private final LagOperations lag;
     private final ProducerOperations producers;
     private final TransactionOperations transactions;
@@ -33,7 +36,7 @@ public final class NodeService implements AutoCloseable {
     private final Supplier<NodeStatus> status;
 
     /**
-     * Starts the thread that wakes tails.
+     * Starts the threads that wake tails and write dead letters.
      *
      * @param compaction compacts the log with an id by key, up to its current end
      */
@@ -63,7 +66,20 @@ public final class NodeService implements AutoCloseable {
         this.imports = new ImportOperations(replica, leader, lookup, wait, quotas, config, metrics);
         this.cursors = new CursorOperations(
                 replica, leader, lookup, wait, calls, topics, config.limits().entryBytes());
-        this.groups = new GroupOperations(replica, leader, lookup, catalog, topics, cursors);
+        this.queues = new QueueOperations(
+                replica,
+                leader,
+                lookup,
+                wait,
+                calls,
+                logs,
+                topics,
+                cursors,
+                names,
+                config.limits().entryBytes());
+        this.jobs = new JobOperations(replica, leader, lookup, wait, quotas, queues, appends, tails, metrics);
+        this.deadLetters = new DeadLetters(replica, leader, names, config);
+        this.groups = new GroupOperations(replica, leader, lookup, catalog, topics, cursors, queues);
         this.lag = new LagOperations(replica, calls, environment, config.cursorsInMetrics());
         this.producers = new ProducerOperations(replica, leader, lookup, wait, calls);
         this.access = new AccessOperations(
@@ -121,6 +137,14 @@ public final class NodeService implements AutoCloseable {
         return cursors;
     }
 
+    public QueueOperations queues() {
+        return queues;
+    }
+
+    public JobOperations jobs() {
+        return jobs;
+    }
+
     public LagOperations lag() {
         return lag;
     }
@@ -143,5 +167,6 @@ public final class NodeService implements AutoCloseable {
     @Override
     public void close() {
         tails.close();
+        deadLetters.close();
     }
 }

@@ -53,7 +53,9 @@ public abstract sealed class ServiceException extends Exception {
         PERMISSION_DENIED,
         REFUSED,
         HEAP_FULL,
-        ARCHIVE_UNAVAILABLE
+        ARCHIVE_UNAVAILABLE,
+        QUEUE_NOT_FOUND,
+        LOCK_LOST
     }
 
     private final Code code;
@@ -382,6 +384,8 @@ public abstract sealed class ServiceException extends Exception {
             case KEY_MISMATCH -> "; get the key, and try again";
             case IDEMPOTENCY_CONFLICT -> "; that request has been applied, so use a new key only for a new request";
             case UNKNOWN_TRANSACTION -> "; start a new producer";
+            case QUEUE_NOT_FOUND -> "; create it with 'walnut queue create'";
+            case LOCK_LOST -> "; nothing was changed, so go on with the next job";
             case CURSOR_MOVED -> "; continue from where it is";
             case CURSOR_LEASED -> "; try again when the lease is over, or let its owner end it";
             case LOG_NOT_FOUND,
@@ -395,7 +399,8 @@ public abstract sealed class ServiceException extends Exception {
                     TRANSACTION_STATE,
                     TRANSACTION_LIMIT,
                     SETTINGS_CONFLICT,
-                    TOO_MANY_PRODUCERS -> "";
+                    TOO_MANY_PRODUCERS,
+                    QUEUE_CONFLICT -> "";
         };
     }
 
@@ -417,7 +422,9 @@ public abstract sealed class ServiceException extends Exception {
             case IDEMPOTENCY_CONFLICT -> Code.IDEMPOTENCY_CONFLICT;
             case STALE_LOOKUP, TOO_MANY_KEYS -> Code.OVERLOADED;
             case SERIES_CHANGED -> Code.UNAVAILABLE;
-            case UNKNOWN_TRANSACTION, TRANSACTION_STATE, TRANSACTION_LIMIT -> Code.REFUSED;
+            case UNKNOWN_TRANSACTION, TRANSACTION_STATE, TRANSACTION_LIMIT, QUEUE_CONFLICT -> Code.REFUSED;
+            case QUEUE_NOT_FOUND -> Code.QUEUE_NOT_FOUND;
+            case LOCK_LOST -> Code.LOCK_LOST;
         };
     }
 }

@@ -20,6 +20,8 @@ public enum ServiceOperation {
     MOVE_CURSOR(Permission.CONSUME, false),
     LEASE_CURSOR(Permission.CONSUME, false),
     REMOVE_CURSOR(Permission.CONSUME, true),
+    /** Creates a queue, or changes its settings. */
+    CONFIGURE_QUEUE(Permission.CONSUME, true),
     /** Moves the cursors of a group. */
     SEEK_GROUP(Permission.CONSUME, true),
     /** Deletes a Kafka group, or some of its offsets. */

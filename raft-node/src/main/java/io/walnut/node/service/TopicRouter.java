@@ -83,12 +83,7 @@ public final class TopicRouter {
 
     /** Appends the records of a batch without a producer to their partitions, all or nothing. Blocks until the outcome is known. */
     public List<Appended> append(CallContext call, NewBatch batch) throws ServiceException {
-        LogSeries series = open(call, TopicName.of(batch.log()));
-        List<NewBatch> parts = List.of(batch);
-        if (series.count() > 0) {
-            List<Item> items = items(batch);
-            parts = split(batch, items, route(call, series, batch, items));
-        }
+        List<NewBatch> parts = partition(call, batch);
         if (parts.size() == 1) {
             try {
                 // Ends within append.timeout.
@@ -105,6 +100,16 @@ public final class TopicRouter {
             appended.add(new Appended(part.log(), receipts.get(appended.size())));
         }
         return appended;
+    }
+
+    /** Returns the batches that {@link #append} would append. */
+    public List<NewBatch> partition(CallContext call, NewBatch batch) throws ServiceException {
+        LogSeries series = open(call, TopicName.of(batch.log()));
+        if (series.count() == 0) {
+            return List.of(batch);
+        }
+        List<Item> items = items(batch);
+        return split(batch, items, route(call, series, batch, items));
     }
 
     /** Returns where {@link #append} would put the records of a batch, for a client that appends them with its own producers. */

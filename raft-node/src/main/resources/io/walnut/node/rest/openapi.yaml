@@ -272,6 +272,83 @@ paths:
         "204": {description: The cursor no longer exists.}
         default: {$ref: "#/components/responses/Problem"}
 
+  /v1/queues/{log}:
+    parameters:
+      - $ref: "#/components/parameters/log"
+      - $ref: "#/components/parameters/queue"
+    put:
+      operationId: configureQueue
+      summary: Create a queue and its dead-letter log, or change the given settings
+      parameters:
+        - {name: lock_ms, in: query, schema: {$ref: "#/components/schemas/Count"}, description: How long a job stays locked; 30 s at first.}
+        - {name: max_attempts, in: query, schema: {$ref: "#/components/schemas/Count"}, description: Deliveries of a job; 5 at first.}
+        - {name: backoff_ms, in: query, schema: {$ref: "#/components/schemas/Count"}, description: The delay after a first release; 1 s at first.}
+        - {name: delay_ms, in: query, schema: {$ref: "#/components/schemas/Count"}, description: How old a record must be to be delivered.}
+        - {name: dead_letter_log, in: query, schema: {type: string}, description: "At first, the name of the log and `.dead-letters`."}
+        - {name: start, in: query, schema: {type: string, enum: [first, end]}, description: Where a new queue begins; `first` by default.}
+      responses:
+        "200":
+          description: The queue.
+          content: {application/json: {schema: {$ref: "#/components/schemas/JobQueue"}}}
+        default: {$ref: "#/components/responses/Problem"}
+    get:
+      operationId: describeQueue
+      summary: Get the settings and the counts of a queue
+      responses:
+        "200":
+          description: The queue.
+          content: {application/json: {schema: {$ref: "#/components/schemas/JobQueue"}}}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      operationId: deleteQueue
+      summary: Delete a queue that has no locked job
+      responses:
+        "204": {description: The queue no longer exists. The records and the dead letters stay.}
+        default: {$ref: "#/components/responses/Problem"}
+
+  /v1/jobs/{log}:
+    parameters:
+      - $ref: "#/components/parameters/log"
+      - $ref: "#/components/parameters/queue"
+    post:
+      operationId: takeJobs
+      summary: Lock jobs of a queue
+      parameters:
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1}}
+        - {name: lock_ms, in: query, schema: {$ref: "#/components/schemas/Count"}, description: Instead of the lock of the queue.}
+        - {name: wait_ms, in: query, schema: {type: integer, minimum: 0, maximum: 60000}, description: How long to wait for the first job.}
+        - {name: Idempotency-Key, in: header, schema: {type: string}, description: A repeat gets the same jobs while they are locked.}
+      responses:
+        "200":
+          description: The jobs, which may be none.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Jobs"}}}
+        default: {$ref: "#/components/responses/Problem"}
+
+  /v1/settlements/{log}:
+    parameters:
+      - $ref: "#/components/parameters/log"
+      - $ref: "#/components/parameters/queue"
+    post:
+      operationId: settleJobs
+      summary: Settle jobs and append their result, all or nothing
+      parameters:
+        - {name: receipt, in: query, required: true, schema: {type: string}, description: "One receipt, or several with commas between them."}
+        - {name: outcome, in: query, schema: {type: string, enum: [ack, release, extend, reject]}, description: "`ack` by default."}
+        - {name: delay_ms, in: query, schema: {$ref: "#/components/schemas/Count"}, description: "With `release`, instead of the back-off."}
+        - {name: lock_ms, in: query, schema: {$ref: "#/components/schemas/Count"}, description: "With `extend`, instead of the queue's lock."}
+        - {name: error, in: query, schema: {type: string}, description: "With `release` or `reject`, why the job has failed."}
+        - {name: result_log, in: query, schema: {type: string}, description: "With `ack`, the log or topic that gets the body."}
+        - {name: key, in: query, schema: {type: string}, description: The key of the result.}
+        - {name: format, in: query, schema: {type: string, enum: [raw, json, jsonl, records]}, description: As for an append.}
+        - {name: traceparent, in: header, schema: {type: string}}
+      requestBody:
+        content: {text/plain: {schema: {type: string}}}
+      responses:
+        "200":
+          description: The jobs are settled. If a receipt is no longer valid, the status is 409 and nothing was changed.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Settled"}}}
+        default: {$ref: "#/components/responses/Problem"}
+
   /v1/openapi.yaml:
     get:
       operationId: getOpenapi
@@ -299,6 +376,7 @@ components:
     password: {type: http, scheme: basic}
 
   parameters:
+    queue: {name: queue, in: query, required: true, schema: {type: string}}
     log: {name: log, in: path, required: true, schema: {type: string}, description: Slashes in the name may be escaped or not.}
     from: {name: from, in: query, schema: {$ref: "#/components/schemas/Count"}, description: Start at this offset.}
     last: {name: last, in: query, schema: {$ref: "#/components/schemas/Count"}, description: Start this many records before the end of each log.}
@@ -459,6 +537,64 @@ components:
             properties:
               name: {type: string}
               lag: {$ref: "#/components/schemas/Count"}
+    JobQueue:
+      type: object
+      description: For a topic, the counts are the sums over its partitions.
+      required: [queue, depth]
+      properties:
+        queue: {type: string}
+        lock_ms: {$ref: "#/components/schemas/Count"}
+        max_attempts: {$ref: "#/components/schemas/Count"}
+        backoff_ms: {$ref: "#/components/schemas/Count"}
+        delay_ms: {$ref: "#/components/schemas/Count"}
+        dead_letter_log: {type: string}
+        depth: {$ref: "#/components/schemas/Count"}
+        oldest_ms: {$ref: "#/components/schemas/Count"}
+        locked: {$ref: "#/components/schemas/Count"}
+        retrying: {$ref: "#/components/schemas/Count"}
+        dead_pending: {$ref: "#/components/schemas/Count"}
+        redeliveries: {$ref: "#/components/schemas/Count"}
+        dead_letters: {$ref: "#/components/schemas/Count"}
+        trimmed: {$ref: "#/components/schemas/Count"}
+    Jobs:
+      type: object
+      required: [jobs]
+      properties:
+        jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
+    Job:
+      type: object
+      description: A record, with the fields of its delivery.
+      required: [receipt, attempt, lock_ms, log, offset, timestamp]
+      properties:
+        receipt: {type: string}
+        attempt: {$ref: "#/components/schemas/Count"}
+        lock_ms: {$ref: "#/components/schemas/Count"}
+        last_error: {type: string}
+        log: {type: string, readOnly: true, description: The partition of a record of a topic.}
+        offset: {type: integer, format: int64, readOnly: true}
+        timestamp: {type: string, format: date-time, readOnly: true, description: When the record was appended.}
+        key: {type: string}
+        key_base64: {type: string, format: byte}
+        value: {type: string, description: "An append also accepts other JSON values except null, and stores their text."}
+        value_base64: {type: string, format: byte}
+        delete: {type: boolean, description: Whether the record deletes its key.}
+        time: {type: string, format: date-time, description: The time that the writer gave the record.}
+        ttl_ms: {$ref: "#/components/schemas/Count"}
+        headers:
+          type: array
+          items: {$ref: "#/components/schemas/RecordHeader"}
+    Settled:
+      type: object
+      required: [results]
+      properties:
+        results:
+          type: array
+          items:
+            type: object
+            properties:
+              log: {type: string}
+              first_offset: {$ref: "#/components/schemas/Count"}
+              next_offset: {$ref: "#/components/schemas/Count"}
     LogList:
       type: object
       required: [logs]

@@ -230,7 +230,7 @@ class LagMonitorTest {
                         cursors,
                         (ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime() - beganNanos) / 1_000_000);
                 assertThat(monitor.latest().orElseThrow().worst().getFirst())
-                        .isEqualTo(new LagReading("log-0", "reader", 1, 1, nowMs - beganMs - 1, 0));
+                        .isEqualTo(new LagReading("log-0", "reader", 1, 1, nowMs - beganMs - 1, 0, null));
             }
         }
     }
@@ -248,7 +248,7 @@ class LagMonitorTest {
     }
 
     private static LagReading reading(long offset, long records, long lagMs, long stalledMs) {
-        return new LagReading("log", "reader", offset, records, lagMs, stalledMs);
+        return new LagReading("log", "reader", offset, records, lagMs, stalledMs, null);
     }
 
     private long create(String name) {

@@ -60,6 +60,7 @@ class RestPermissionsTest {
     - {who: "client:shop", logs: shop, verbs: [create, append, read]}
     - {who: "client:parts", logs: "shop/*", verbs: [create, read]}
     - {who: "client:first", logs: "shop/0", verbs: [read]}
+    - {who: "client:worker", logs: "jobs*", verbs: [create, append, read, consume]}
     - {who: "client:leaver", logs: own, verbs: [read]}
     """.formatted(Hashing.sha256().hashString("static-secret", UTF_8))
                 + VERBS.stream()
@@ -116,8 +117,10 @@ class RestPermissionsTest {
             case TRIM -> List.of("trim");
             case DELETE_LOG -> List.of("delete");
             case READ, TAIL, GET_KEY, FIND_OFFSETS -> List.of("read");
-            case COMMIT_CURSOR, REMOVE_CURSOR -> List.of("consume");
-            case LIST_LOGS, DESCRIBE_LOG, GET_CURSOR, GET_OPENAPI, READY -> VERBS.subList(0, VERBS.indexOf("webhook"));
+            case COMMIT_CURSOR, REMOVE_CURSOR, DELETE_QUEUE, SETTLE_JOBS -> List.of("consume");
+            case CONFIGURE_QUEUE, TAKE_JOBS -> List.of(); // each needs two
+            case LIST_LOGS, DESCRIBE_LOG, GET_CURSOR, DESCRIBE_QUEUE, GET_OPENAPI, READY ->
+                VERBS.subList(0, VERBS.indexOf("webhook"));
         };
         String body = switch (route) {
             case APPEND_BATCH -> "[{\"value\": \"v\"}]";
@@ -133,6 +136,8 @@ class RestPermissionsTest {
                     case TAIL -> "?from=1000000"; // so that it ends
                     case COMMIT_CURSOR -> "?cursor=c&offset=0";
                     case GET_CURSOR, REMOVE_CURSOR -> "?cursor=c";
+                    case CONFIGURE_QUEUE, DESCRIBE_QUEUE, DELETE_QUEUE, TAKE_JOBS -> "?queue=q";
+                    case SETTLE_JOBS -> "?queue=q&receipt=1-0-0000000000000001";
                     default -> "";
                 };
         for (RestCalls node : nodes) {
@@ -153,6 +158,23 @@ class RestPermissionsTest {
                 node.send("PUT", "logs/own", "{\"compact_by_key\": true}", as("create"))
                         .expect(201);
             }
+        }
+    }
+
+    @Test
+    void theResultsAndDeadLettersOfAQueueNeedThePermissionToAppend() throws Exception {
+        nodes.getFirst().put("logs/jobs", as("worker")).expect(201);
+        for (RestCalls node : nodes) {
+            node.put("queues/jobs?queue=q&dead_letter_log=own", as("worker")).expect(403, "permission_denied");
+            node.put("queues/jobs?queue=q", as("worker")).expect(200);
+            node.post("records/jobs", "job", as("worker")).expect(200);
+            String settle = "settlements/jobs?queue=q&receipt="
+                    + node.post("jobs/jobs?queue=q&wait_ms=20000", "", as("worker"))
+                            .expect(200)
+                            .findValue("receipt")
+                            .asText();
+            node.post(settle + "&result_log=own&key=k", "result", as("worker")).expect(403, "permission_denied");
+            node.post(settle, "", as("worker")).expect(200);
         }
     }
 

@@ -32,6 +32,7 @@ import io.walnut.protocol.v1.CreateLogRequest;
 import io.walnut.protocol.v1.GroupServiceGrpc;
 import io.walnut.protocol.v1.ListLogsRequest;
 import io.walnut.protocol.v1.LogServiceGrpc;
+import io.walnut.protocol.v1.QueueServiceGrpc;
 import io.walnut.protocol.v1.TopicServiceGrpc;
 import java.io.InputStream;
 import java.nio.file.Path;
@@ -100,6 +101,11 @@ class PermissionMatrixTest {
             DescribeGroup        | some     | name: 'unknown'
             SeekGroup            | some     | name: 'unknown'
             DeleteGroup          | some     | name: 'unknown'
+            ConfigureQueue       | consume  | log: '%s'
+            DescribeQueue        | any      | log: '%s' queue: 'q'
+            DeleteQueue          | consume  | log: '%s' queue: 'q'
+            TakeJobs             | consume  | log: '%s' queue: 'q'
+            SettleJobs           | consume  | log: '%s' queue: 'q'
             ListUsers            | admin   |
             SetPassword          | admin   |
             DeleteUser           | admin   |
@@ -116,6 +122,7 @@ class PermissionMatrixTest {
                     LogServiceGrpc.getServiceDescriptor(),
                     TopicServiceGrpc.getServiceDescriptor(),
                     GroupServiceGrpc.getServiceDescriptor(),
+                    QueueServiceGrpc.getServiceDescriptor(),
                     AccessServiceGrpc.getServiceDescriptor(),
                     ClusterServiceGrpc.getServiceDescriptor(),
                     HealthGrpc.getServiceDescriptor(),

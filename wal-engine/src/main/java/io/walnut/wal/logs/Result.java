@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The result of a command. It is the same on every replica. */
 public sealed interface Result {
@@ -39,6 +40,21 @@ public sealed interface Result {
 
     /** A transactional id has a new epoch. */
     record Initialized(ProducerEpoch producer) implements Result {}
+
+    /** The outcomes of the requests to queues, in the same order. */
+    record Queues(List<QueueOutcome> outcomes) implements Result {
+        public Queues {
+            outcomes = List.copyOf(outcomes);
+        }
+    }
+
+    /**
+     * The outcome of one request to a queue.
+     *
+     * @param rejection null if it has succeeded
+     * @param taken the jobs that it has locked, sorted by offset
+     */
+    record QueueOutcome(@Nullable Rejection rejection, List<JobRange> taken) {}
 
     /** The outcome of one item of an append command. */
     sealed interface AppendOutcome {}
@@ -86,7 +102,12 @@ public sealed interface Result {
         /** The {@code KeyChecks} may be out of date, and must be looked up again. */
         STALE_LOOKUP(22),
         /** Too many idempotency keys are only in the heap. */
-        TOO_MANY_KEYS(23);
+        TOO_MANY_KEYS(23),
+        QUEUE_NOT_FOUND(24),
+        /** A job no longer has the receipt. */
+        LOCK_LOST(25),
+        /** The cursor is a queue and cannot be moved or leased, or the queue has locked jobs. */
+        QUEUE_CONFLICT(26);
 
         private final int code;
 
@@ -144,6 +165,7 @@ public sealed interface Result {
                 allocate(6, 8 + 4).putLong(producerId).putInt(epoch).flip();
             case Opened(int epoch, long appended) ->
                 allocate(5, 4 + 8).putInt(epoch).putLong(appended).flip();
+            case Queues(List<QueueOutcome> outcomes) -> encode(outcomes);
             case Appends(List<AppendOutcome> outcomes) -> {
                 int bytes = 4;
                 for (AppendOutcome outcome : outcomes) {
@@ -201,9 +223,60 @@ public sealed interface Result {
                 case 4 -> new Leased(bytes.i64(), bytes.i64(), bytes.i64());
                 case 5 -> new Opened(bytes.i32(), bytes.i64());
                 case 6 -> new Initialized(new ProducerEpoch(bytes.i64(), bytes.i32()));
+                case 7 -> queues(bytes);
                 default -> throw new MalformedException("result: kind " + kind + " is unknown");
             };
         });
+    }
+
+    /** Each outcome is -1 and a rejection, or the number of its ranges and the ranges. */
+    private static ByteBuffer encode(List<QueueOutcome> outcomes) {
+        int bytes = 4;
+        for (QueueOutcome outcome : outcomes) {
+            bytes += 4 + (outcome.rejection == null ? 0 : size(outcome.rejection));
+            bytes += outcome.taken.stream()
+                    .mapToInt(jobs -> 48 + 3 * jobs.error().length())
+                    .sum();
+        }
+        ByteBuffer target = allocate(7, bytes).putInt(outcomes.size());
+        for (QueueOutcome outcome : outcomes) {
+            if (outcome.rejection != null) {
+                put(target.putInt(-1), outcome.rejection);
+                continue;
+            }
+            target.putInt(outcome.taken.size());
+            for (JobRange jobs : outcome.taken) {
+                target.putLong(jobs.from())
+                        .putLong(jobs.to())
+                        .putInt(jobs.attempts())
+                        .putLong(jobs.dueMs())
+                        .putLong(jobs.receipt())
+                        .putLong(jobs.requestId());
+                Bytes.putString(target, Bytes.text(jobs.error()));
+            }
+        }
+        return target.flip();
+    }
+
+    private static Queues queues(Bytes bytes) throws MalformedException {
+        List<QueueOutcome> outcomes = new ArrayList<>();
+        for (int left = bytes.i32(); left > 0; left--) {
+            int ranges = bytes.i32();
+            List<JobRange> taken = new ArrayList<>();
+            while (taken.size() < ranges) {
+                taken.add(new JobRange(
+                        bytes.i64(),
+                        bytes.i64(),
+                        JobRange.Status.LOCKED,
+                        bytes.i32(),
+                        bytes.i64(),
+                        bytes.i64(),
+                        bytes.i64(),
+                        bytes.string()));
+            }
+            outcomes.add(new QueueOutcome(ranges < 0 ? rejection(bytes) : null, taken));
+        }
+        return new Queues(outcomes);
     }
 
     private static AppendOutcome outcome(Bytes bytes) throws MalformedException {

@@ -143,7 +143,7 @@ public record Rewinds(List<Step> steps) {
             case Result.Done(LogInfo log) -> new Result.Done(visible(log));
             case Result.Appends(List<AppendOutcome> outcomes) ->
                 new Result.Appends(outcomes.stream().map(this::visible).toList());
-            case Result.Rejected _, Result.Opened _, Result.Leased _, Result.Initialized _ -> result;
+            case Result.Rejected _, Result.Opened _, Result.Leased _, Result.Initialized _, Result.Queues _ -> result;
         };
     }
 

@@ -91,6 +91,9 @@ public final class StateVersion {
     /** The leader applies the stored settings of Kafka's coordinators, which release 0.3.0 would ignore. */
     public static final int COORDINATOR_SETTINGS = 4;
 
+    /** A cursor may be a queue. */
+    public static final int QUEUES = 4;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0");
 

@@ -43,7 +43,7 @@ final class AppendCommands {
         List<Result.AppendOutcome> outcomes = switch (result) {
             case Result.Appends(List<Result.AppendOutcome> each) -> each;
             case Result.Rejected(Result.Rejection rejection) -> throw new RefusedException(rejection);
-            case Result.Done _, Result.Leased _, Result.Opened _, Result.Initialized _ ->
+            case Result.Done _, Result.Leased _, Result.Opened _, Result.Initialized _, Result.Queues _ ->
                 throw new IllegalStateException("an append had the result " + result);
         };
         Result.@Nullable Rejection refusal = null;
@@ -70,7 +70,7 @@ final class AppendCommands {
         return switch (result) {
             case Result.Done(LogInfo log) -> log;
             case Result.Rejected(Result.Rejection rejection) -> throw new RefusedException(rejection);
-            case Result.Appends _, Result.Leased _, Result.Opened _, Result.Initialized _ ->
+            case Result.Appends _, Result.Leased _, Result.Opened _, Result.Initialized _, Result.Queues _ ->
                 throw new IllegalStateException("a change of a log had the result " + result);
         };
     }

@@ -20,6 +20,8 @@ public enum Feature {
     IDLE_PRODUCER,
     CURSOR,
     LEASE,
+    QUEUE,
+    DEAD_LETTER,
     PARTITIONS,
     IMPORT,
     RESTORE,

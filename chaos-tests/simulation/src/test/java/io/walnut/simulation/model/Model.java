@@ -12,10 +12,12 @@ import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.command.Settlement;
 import io.walnut.wal.logs.machine.ArchiveIndex;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -34,6 +36,8 @@ import java.util.stream.Stream;
 public final class Model {
     public final Promises promises = new Promises(this);
     public final ModelTransactions transactions = new ModelTransactions(this);
+
+    public final ModelQueues queues = new ModelQueues(this);
 
     /** How far wrong clocks may have moved a time. */
     public long clockSlackMs;
@@ -123,6 +127,7 @@ public final class Model {
             }
             transactions.judge(accepted ? command : null);
             logs().forEach(log -> compare(log, accepted ? command : null));
+            queues.compare();
         } catch (MalformedException | IOException e) {
             throw new BrokenRule("commands are well-formed", e.toString());
         }
@@ -149,9 +154,9 @@ public final class Model {
             case Command.ConfigureSeries change ->
                 partitions(change.series()).forEach(log -> configure(log, change.changes()));
             case Command.DeleteSeries delete -> partitions(delete.series()).forEach(this::delete);
-            case Command.Append append ->
-                append(append.items(), (Result.Appends) result, append.allOrNone(), List.of());
-            case Command.Transaction atomic -> append(atomic.items(), (Result.Appends) result, true, atomic.moves());
+            case Command.Append append -> append(append.items(), (Result.Appends) result, append.allOrNone(), null);
+            case Command.Transaction atomic -> append(atomic.items(), (Result.Appends) result, true, atomic);
+            case Command.UseQueues use -> queues.apply(use, (Result.Queues) result);
             case Command.CommitCursor commit ->
                 move(new Command.CursorMove(
                         addressed(commit.name(), commit.logId()).id,
@@ -273,9 +278,22 @@ public final class Model {
         log.writerEpoch = epoch;
     }
 
+    /** The transaction is null for a plain append. */
     private void append(
-            List<Command.AppendItem> items, Result.Appends result, boolean atomic, List<Command.CursorMove> moves)
+            List<Command.AppendItem> items, Result.Appends result, boolean atomic, Command.Transaction transaction)
             throws IOException {
+        List<Settlement> settlements = transaction == null ? List.of() : transaction.settlements();
+        boolean letters = settlements.stream().anyMatch(each -> each.outcome() == Settlement.Outcome.DEAD_LETTER);
+        List<WrittenRecord> records = new ArrayList<>();
+        for (Command.AppendItem item : settlements.isEmpty() ? List.<Command.AppendItem>of() : items) {
+            records.addAll(payloads(item));
+        }
+        if (!settlements.isEmpty()
+                && result.outcomes().stream()
+                        .allMatch(outcome -> outcome instanceof Result.Appended batch && !batch.duplicate())) {
+            queues.settle(
+                    settlements, records, transaction.timestampMs()); // first, so that the checks of the results see it
+        }
         int accepted = 0;
         boolean retried = false;
         boolean stored = false;
@@ -286,17 +304,24 @@ public final class Model {
                 stored |= !batch.duplicate();
                 retried |= batch.duplicate() && item.keys().idempotency() == null;
                 if (!batch.duplicate() && logs.containsKey(item.logId())) { // the log of idempotency keys is internal
-                    append(log(item.logId()), item, batch);
+                    append(log(item.logId()), item, batch, letters);
                 }
             }
         }
         check(!atomic || !stored || accepted == items.size(), "an atomic append is whole", result::toString);
-        if (accepted == items.size() && !retried) {
-            moves.forEach(this::move);
+        if (transaction != null && accepted == items.size() && !retried) {
+            transaction.moves().forEach(this::move);
         }
     }
 
-    private void append(ModelLog log, Command.AppendItem item, Result.Appended batch) throws IOException {
+    private static List<WrittenRecord> payloads(Command.AppendItem item) throws IOException {
+        return WrittenRecord.decode(
+                BatchCompression.expand(item.bytes().duplicate(), item.crc32c()).records());
+    }
+
+    /** Dead letters are copies, about which the writers of the originals were promised nothing. */
+    private void append(ModelLog log, Command.AppendItem item, Result.Appended batch, boolean letters)
+            throws IOException {
         check(log.exists() && !log.sealed, "a sealed or deleted log accepts nothing", () -> log.name);
         check(batch.firstOffset() >= log.end, "an offset is used once", () -> log.name + " " + batch);
         check(
@@ -307,12 +332,13 @@ public final class Model {
                 batch.timestampMs() >= log.activeMs - clockSlackMs,
                 "timestamps never decrease",
                 () -> log.name + " " + batch);
-        List<WrittenRecord> payloads = WrittenRecord.decode(
-                BatchCompression.expand(item.bytes().duplicate(), item.crc32c()).records());
+        List<WrittenRecord> payloads = payloads(item);
         for (int i = 0; i < payloads.size(); i++) {
             var record =
                     new ModelRecord(log, i, payloads.get(i), batch, item.bytes().remaining(), index);
-            promises.appending(record);
+            if (!letters) {
+                promises.appending(record);
+            }
             log.records.put(record.offset, record);
             if (item.transactional()) {
                 transactions.add(item.producerId(), record);
@@ -346,6 +372,7 @@ public final class Model {
                         || move.expectedOffset() == log.cursors.getOrDefault(move.cursor(), 0L),
                 "a cursor moves by compare-and-set",
                 () -> move + " at " + log.cursors);
+        queues.moved(move);
         log.cursors.compute(move.cursor(), (_, _) -> move.offset() == Command.NO_CURSOR ? null : move.offset());
         log.mark(Feature.CURSOR);
     }

@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.hash.Hashing;
 import io.walnut.client.LogSettings;
+import io.walnut.client.OffsetSelector;
+import io.walnut.client.QueueSettings;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.batch.RecordPage;
@@ -12,6 +14,8 @@ import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.QueueInfo;
+import io.walnut.wal.logs.machine.Queues;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Duration;
@@ -70,13 +74,34 @@ final class LogRestore {
             records += page.recordsFrom(offset);
             offset = page.nextOffset();
         }
-        source.cursors().forEach((cursor, position) -> walnut.commitCursor(name, cursor, position));
+        source.cursors()
+                .forEach((cursor, position) -> new Queues(backup.logs())
+                        .info(log.id(), cursor, 0)
+                        .ifPresentOrElse(
+                                queue -> restoreQueue(target, cursor, queue),
+                                () -> walnut.commitCursor(name, cursor, position)));
         walnut.alter(name, otherSettings());
         if (log.sealed()) {
             walnut.seal(name);
         }
         target.finish(log.endOffset(), source.writerEpoch());
         return records;
+    }
+
+    /** The dead letters go to a new log, because the old one belongs to the source, which may still exist. */
+    private void restoreQueue(RemoteImport target, String queue, QueueInfo info) {
+        var old = info.settings();
+        QueueSettings settings = QueueSettings.DEFAULTS
+                .withLock(Duration.ofMillis(old.lockMs()))
+                .withMaxAttempts(old.maxAttempts())
+                .withBackoff(Duration.ofMillis(old.backoffMs()))
+                .withDelay(Duration.ofMillis(old.delayMs()));
+        walnut.queue(name, queue)
+                .create(old.deadLetterLog().isEmpty() ? settings.withoutDeadLetters() : settings, OffsetSelector.END);
+        target.addJobs(
+                queue,
+                info.nextOffset(),
+                new Queues(backup.logs()).unfinished(source.info().id(), queue));
     }
 
     private RemoteImport reserve() throws IOException {

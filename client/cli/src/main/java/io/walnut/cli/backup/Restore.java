@@ -232,6 +232,7 @@ public final class Restore implements AutoCloseable {
             case Command.GrowSeries grow -> grow.timestampMs();
             case Command.EndTransaction end -> end.timestampMs();
             case Command.Lease lease -> lease.timestampMs();
+            case Command.UseQueues use -> use.timestampMs();
             case Command.Expire expire -> expire.timestampMs();
             case Command.Retain retain -> retain.timestampMs();
             default -> 0;

@@ -30,7 +30,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         description = {
             "Copy one log from a backup into a running cluster.",
-            "Keeps its offsets, records, cursors and settings. By default, takes the last state of the log that the backups have. If the command is interrupted, run it again."
+            "Keeps its offsets, records, cursors, queues and settings. By default, takes the last state of the log that the backups have. If the command is interrupted, run it again."
         })
 final class RestoreLogCommand implements Callable<Integer> {
     @Mixin

@@ -6,6 +6,7 @@ import io.walnut.cli.options.WhenConverter;
 import io.walnut.cli.output.Output;
 import io.walnut.cli.output.PrintingCommand;
 import io.walnut.cli.output.Terminal;
+import io.walnut.cli.queue.QueueCommand;
 import io.walnut.client.ConsumerGroups;
 import io.walnut.client.OffsetSelector;
 import io.walnut.client.Walnut;
@@ -26,7 +27,7 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
 
-/** {@code walnut group ...}: workers, Kafka's groups and other users of cursors. */
+/** {@code walnut group ...}: workers, queues, Kafka's groups and other users of cursors. */
 @Command(
         name = "group",
         mixinStandardHelpOptions = true,
@@ -139,6 +140,12 @@ public final class GroupCommand implements Runnable {
         protected void run(Walnut walnut) throws IOException {
             ConsumerGroups.Description group = find(walnut.groups(), name);
             Map<String, @Nullable Object> fields = summary(group.summary(), client.output);
+            if (group.summary().kind() == ConsumerGroups.Kind.QUEUE) {
+                walnut.groups()
+                        .queue(group.summary().name())
+                        .map(QueueCommand::counts)
+                        .ifPresent(fields::putAll);
+            }
             var members = group.members().stream()
                     .map(member -> row(MEMBER, member.id(), member.alive(), member.client()))
                     .toList();
@@ -218,7 +225,8 @@ public final class GroupCommand implements Runnable {
         }
     }
 
-    static final class TargetConverter implements ITypeConverter<OffsetSelector> {
+    /** Reads a place in a log. */
+    public static final class TargetConverter implements ITypeConverter<OffsetSelector> {
         @Override
         public OffsetSelector convert(String text) {
             if (text.matches("[0-9]{1,18}")) {

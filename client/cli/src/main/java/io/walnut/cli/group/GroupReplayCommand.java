@@ -35,7 +35,7 @@ import picocli.CommandLine.Parameters;
         name = "replay",
         mixinStandardHelpOptions = true,
         description = {
-            "Append the dead letters of a group of workers again to the logs that they came from.",
+            "Append the dead letters of workers or of a queue again to the logs that they came from.",
             "The cursor replay/GROUP in the dead-letter log makes sure that each is replayed once."
         })
 final class GroupReplayCommand extends ClientCommand {

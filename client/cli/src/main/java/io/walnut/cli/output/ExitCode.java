@@ -42,7 +42,7 @@ public final class ExitCode {
 
     private static int of(WalnutException failure) {
         int code = switch (failure.code()) {
-            case ERROR_CODE_LOG_NOT_FOUND -> LOG_NOT_FOUND;
+            case ERROR_CODE_LOG_NOT_FOUND, ERROR_CODE_QUEUE_NOT_FOUND -> LOG_NOT_FOUND;
             case ERROR_CODE_LOG_EXISTS,
                     ERROR_CODE_LOG_SEALED,
                     ERROR_CODE_FENCED,
@@ -54,6 +54,7 @@ public final class ExitCode {
                     ERROR_CODE_KEY_MISMATCH,
                     ERROR_CODE_IDEMPOTENCY_CONFLICT,
                     ERROR_CODE_CURSOR_LEASED,
+                    ERROR_CODE_LOCK_LOST,
                     ERROR_CODE_REFUSED -> CONFLICT;
             case ERROR_CODE_UNAUTHENTICATED, ERROR_CODE_PERMISSION_DENIED -> REFUSED;
             case ERROR_CODE_INVALID_ARGUMENT, ERROR_CODE_RECORD_TOO_LARGE -> USAGE;

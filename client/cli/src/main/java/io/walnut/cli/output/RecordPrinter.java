@@ -59,7 +59,8 @@ public final class RecordPrinter {
         terminal.flush();
     }
 
-    private static Map<String, Object> fields(StoredRecord record, @Nullable String partition) {
+    /** Returns the fields of a record in JSON. */
+    public static Map<String, Object> fields(StoredRecord record, @Nullable String partition) {
         Map<String, Object> fields = new LinkedHashMap<>();
         if (partition != null) {
             fields.put("log", partition);

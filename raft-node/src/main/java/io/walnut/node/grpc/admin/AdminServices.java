@@ -8,6 +8,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.service.ImportOperations;
+import io.walnut.node.service.QueueOperations;
 import io.walnut.node.service.group.UpgradeFinalizer;
 import io.walnut.node.support.NodeReport;
 import io.walnut.node.tier.ArchiveAdmin;
@@ -20,6 +21,7 @@ public record AdminServices(
         RaftGroupNode group,
         NodeConfig config,
         ImportOperations imports,
+        QueueOperations queues,
         UpgradeFinalizer finalizer,
         Optional<ArchiveAdmin> archive,
         @Nullable ObjectStore tierStore)
@@ -33,7 +35,7 @@ public record AdminServices(
     public List<BindableService> services(GrpcErrors errors, NodeMetrics metrics) {
         return List.of(
                 new AlarmService(group, errors),
-                new ImportService(imports, config, errors),
+                new ImportService(imports, queues, config, errors),
                 new SnapshotService(group, tierStore, config, errors),
                 new HashService(group, errors),
                 new MemberService(group, errors),

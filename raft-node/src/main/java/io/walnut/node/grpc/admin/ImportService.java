@@ -9,7 +9,10 @@ import io.walnut.node.grpc.CallContexts;
 import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.ImportOperations;
+import io.walnut.node.service.QueueOperations;
 import io.walnut.node.service.ServiceException;
+import io.walnut.protocol.admin.v1.ImportJobsRequest;
+import io.walnut.protocol.admin.v1.ImportJobsResponse;
 import io.walnut.protocol.admin.v1.ImportRecordsRequest;
 import io.walnut.protocol.admin.v1.ImportRecordsResponse;
 import io.walnut.protocol.admin.v1.ImportServiceGrpc;
@@ -20,6 +23,7 @@ import io.walnut.protocol.v1.Record;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.protocol.v1.StoredBatch;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,10 +35,12 @@ final class ImportService extends ImportServiceGrpc.ImportServiceImplBase {
     private static final int JOINED_BYTES = 256 << 10;
 
     private final ImportOperations imports;
+    private final QueueOperations queues;
     private final int batchBytes;
     private final GrpcErrors errors;
 
-    ImportService(ImportOperations imports, NodeConfig config, GrpcErrors errors) {
+    ImportService(ImportOperations imports, QueueOperations queues, NodeConfig config, GrpcErrors errors) {
+        this.queues = queues;
         this.imports = imports;
         this.batchBytes = Math.min(JOINED_BYTES, config.limits().batchBytes());
         this.errors = errors;
@@ -66,6 +72,23 @@ final class ImportService extends ImportServiceGrpc.ImportServiceImplBase {
                     join(request.getBatchesList(), log.endOffset()),
                     request.getToOffset());
             return ImportRecordsResponse.getDefaultInstance();
+        });
+    }
+
+    @Override
+    public void importJobs(ImportJobsRequest request, StreamObserver<ImportJobsResponse> client) {
+        errors.answer(client, () -> {
+            CallContext call = CallContexts.current();
+            LogInfo log = imports.target(call, request.getLog(), request.getLogId());
+            var unfinished = new OffsetRanges.Builder();
+            try {
+                request.getUnfinishedList()
+                        .forEach(range -> unfinished.add(range.getFromOffset(), range.getToOffset()));
+            } catch (IllegalArgumentException e) {
+                throw ServiceException.invalid(String.valueOf(e.getMessage()));
+            }
+            queues.reset(call, log, request.getQueue(), request.getNextOffset(), unfinished.build());
+            return ImportJobsResponse.getDefaultInstance();
         });
     }
 

@@ -3,11 +3,14 @@ package io.walnut.node.grpc.admin;
 import com.google.protobuf.UnsafeByteOperations;
 import io.walnut.client.Admin;
 import io.walnut.node.batch.RecordPage;
+import io.walnut.protocol.admin.v1.ImportJobsRequest;
 import io.walnut.protocol.admin.v1.ImportRecordsRequest;
 import io.walnut.protocol.admin.v1.ImportServiceGrpc;
 import io.walnut.protocol.admin.v1.SwapEpochRequest;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.StoredBatch;
+import io.walnut.wal.logs.JobRange;
+import java.util.List;
 
 /**
  * An import into a log of a running cluster: the client of {@link ImportService}.
@@ -38,6 +41,18 @@ public record RemoteImport(Admin admin, String log, long logId, long epoch) {
                             .setCrc32C(run.crc32c())));
         }
         admin.call(ImportServiceGrpc.getImportRecordsMethod(), request.build());
+    }
+
+    /** Says which jobs of a queue of the log are unfinished: those in the ranges, and all from {@code nextOffset} on. */
+    public void addJobs(String queue, long nextOffset, List<JobRange> unfinished) {
+        var request = ImportJobsRequest.newBuilder()
+                .setLog(log)
+                .setLogId(logId)
+                .setQueue(queue)
+                .setNextOffset(nextOffset);
+        unfinished.forEach(range ->
+                request.addUnfinishedBuilder().setFromOffset(range.from()).setToOffset(range.to()));
+        admin.call(ImportServiceGrpc.getImportJobsMethod(), request.build());
     }
 
     /** Opens the log to the writers of {@code writerEpoch}. */

@@ -20,12 +20,15 @@ import io.walnut.node.service.TopicPosition;
 import io.walnut.node.service.TopicScan;
 import io.walnut.node.web.LogFields;
 import io.walnut.node.web.RequestText;
+import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -105,7 +108,7 @@ record TopicRoutes(NodeService service) {
         answer.put("measured_ms", report.measuredMs()).put("complete", report.complete() && folded.size() <= limit);
         for (Key key : shown) {
             List<LagReading> readings = folded.getOrDefault(key, List.of());
-            rows.addObject()
+            ObjectNode row = rows.addObject()
                     .put("name", key.group)
                     .put("topic", key.topic)
                     .put("logs", readings.size())
@@ -120,7 +123,22 @@ record TopicRoutes(NodeService service) {
                                     .mapToLong(LagReading::stalledMs)
                                     .max()
                                     .orElse(0));
+            List<QueueInfo> queues = readings.stream()
+                    .map(LagReading::queue)
+                    .filter(Objects::nonNull)
+                    .toList();
+            if (!queues.isEmpty()) {
+                row.putObject("queue")
+                        .put("locked", sum(queues, QueueInfo::locked))
+                        .put("dead_pending", sum(queues, QueueInfo::dead))
+                        .put("redeliveries", sum(queues, queue -> queue.totals().redeliveries()))
+                        .put("dead_letters", sum(queues, queue -> queue.totals().deadLetters()));
+            }
         }
+    }
+
+    private static long sum(List<QueueInfo> queues, ToLongFunction<QueueInfo> field) {
+        return queues.stream().mapToLong(field).sum();
     }
 
     private void search(Call call, ObjectNode answer) throws ApiException, ServiceException {

@@ -76,8 +76,8 @@ public final class ProblemException extends Exception {
             case INVALID_ARGUMENT -> 400;
             case UNAUTHENTICATED -> 401;
             case PERMISSION_DENIED -> 403;
-            case LOG_NOT_FOUND -> 404;
-            case LOG_EXISTS, LOG_SEALED, OUT_OF_SEQUENCE, FENCED, CURSOR_LEASED, REFUSED -> 409;
+            case LOG_NOT_FOUND, QUEUE_NOT_FOUND -> 404;
+            case LOG_EXISTS, LOG_SEALED, OUT_OF_SEQUENCE, FENCED, CURSOR_LEASED, REFUSED, LOCK_LOST -> 409;
             case OFFSET_TRIMMED -> 410;
             case OFFSET_MISMATCH, CURSOR_MOVED, KEY_MISMATCH -> 412;
             case RECORD_TOO_LARGE -> 413;

@@ -9,7 +9,7 @@ import java.util.function.Supplier;
 
 /** Refuses, at the leader, the commands for which the disks have no free space. Thread-safe. */
 public final class FreeSpaceGuard {
-    /** While the disks are full, cursors, leases and producers may use an eighth of a segment at each leader. */
+    /** While the disks are full, cursors, queues, leases and producers may use an eighth of a segment at each leader. */
     private static final int RESERVE_DIVISOR = 8;
 
     /** An entry that is synced alone fills a whole block of the WAL. */
@@ -73,7 +73,8 @@ public final class FreeSpaceGuard {
         return switch (command) {
             case Command.Transaction transaction when !transaction.items().isEmpty() -> false;
             case Command.Transaction transaction
-            when transaction.moves().stream().allMatch(move -> move.offset() == Command.NO_CURSOR) -> true;
+            when transaction.settlements().isEmpty()
+                    && transaction.moves().stream().allMatch(move -> move.offset() == Command.NO_CURSOR) -> true;
             case Command.CreateSeries _, Command.GrowSeries _, Command.JoinTransaction _, Command.SkipOffsets _ ->
                 false;
             case Command.Lease lease when lease.durationMs() == 0 -> true;

@@ -3,6 +3,7 @@ package io.walnut.node.service.group;
 import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.append.CommandLog;
 import io.walnut.node.append.CommandRefusedException;
+import io.walnut.node.append.QueueBatcher;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.RaftMember;
@@ -14,12 +15,15 @@ import io.walnut.node.service.LogReplica;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.service.ServiceOperation;
+import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.QueueRequest;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -33,6 +37,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     private final boolean hasTier;
     private final CommandLog commands;
     private final AppendBatcher<Result.AppendOutcome> batcher;
+    private final QueueBatcher queues;
     private final FreeSpaceGuard freeSpace;
     private final HeapGuard heap;
     private final StateUpgrade upgrade;
@@ -52,6 +57,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
                         config.limits().inFlightBytes()),
                 metrics,
                 group.environment());
+        this.queues = new QueueBatcher(this::applyGathered, config.limits().entryBytes(), group.environment());
         this.freeSpace = new FreeSpaceGuard(group::storageFull, config.segmentBytes());
         this.heap =
                 new HeapGuard(group.logs().pages()::index, config, heapBytes, metrics.heapRefused, group.environment());
@@ -209,6 +215,28 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
         return submit(command);
     }
 
+    @Override
+    public CompletableFuture<List<JobRange>> useQueue(QueueRequest request) throws ServiceException {
+        long nowMs = nowMs();
+        heap.check(new Command.UseQueues(nowMs, List.of(request)));
+        return queues.add(request, nowMs).thenApply(outcome -> {
+            Result.Rejection rejection = outcome.rejection();
+            if (rejection != null) {
+                throw new CompletionException(ServiceException.rejected(rejection));
+            }
+            return outcome.taken();
+        });
+    }
+
+    private CompletableFuture<Result> applyGathered(Command command) {
+        try {
+            freeSpace.check(command);
+        } catch (ServiceException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+        return write(command);
+    }
+
     /**
      * Applies a command even if the disks are full. The future fails if a heap has no space for the command, if some nodes may not know
      * it, or if it is rejected as a whole.
@@ -219,6 +247,10 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
         } catch (ServiceException e) {
             return CompletableFuture.failedFuture(e);
         }
+        return write(command);
+    }
+
+    private CompletableFuture<Result> write(Command command) {
         return commands.submit(command).handle((result, failure) -> {
             if (failure != null) {
                 throw explained(failure);
@@ -267,5 +299,6 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     @Override
     public void close() {
         batcher.close();
+        queues.close();
     }
 }

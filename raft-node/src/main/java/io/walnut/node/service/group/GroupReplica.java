@@ -27,6 +27,7 @@ import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.Backlogs;
 import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.machine.Queues;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
@@ -244,6 +245,11 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     @Override
     public Backlogs backlogs() {
         return new Backlogs(pages.index());
+    }
+
+    @Override
+    public Queues queues() {
+        return new Queues(pages.index());
     }
 
     @Override

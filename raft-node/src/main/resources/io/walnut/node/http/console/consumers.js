@@ -48,12 +48,16 @@ const isRunning = cursor => !isStuck(cursor) && !isStopped(cursor);
 
 const row = cursor => h('tr', {'data-key': `${cursor.topic} ${cursor.name}`},
   h('td', {}, h('span', {class: 'data'}, visible(cursor.name)), isStuck(cursor) && [' ', h('b', {class: 'problem'}, 'stuck')],
-    cursor.active === false && [' ', h('b', {class: 'problem'}, 'no live member')]),
+    cursor.active === false && [' ', h('b', {class: 'problem'}, 'no live member')], cursor.queue && jobs(cursor.queue)),
   h('td', {}, h('a', {href: '#logs/' + cursor.topic, class: 'data'}, visible(cursor.topic)),
     cursor.logs > 1 && [' ', h('span', {class: 'muted'}, count(cursor.logs, 'partition'))]),
   h('td', {}, number(cursor.lag)),
   duration(cursor.lag_ms, FAR_BEHIND_MS),
   duration(cursor.stalled_ms, STUCK_MS));
+
+const jobs = queue => h('div', {class: 'muted'},
+  `Queue: ${number(queue.locked)} locked, ${count(queue.redeliveries, 'redelivery', 'redeliveries')}, ${count(queue.dead_letters, 'dead letter')}`,
+  queue.dead_pending > 0 && [' ', h('b', {class: 'problem'}, `${number(queue.dead_pending)} not written yet`)]);
 
 const duration = (ms, limit) => h('td', {class: ms > limit ? 'problem' : undefined}, ms > 0 ? span(ms) : '–');
 

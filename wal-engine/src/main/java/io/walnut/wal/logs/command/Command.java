@@ -247,13 +247,29 @@ public sealed interface Command {
     record CursorMove(long logId, String cursor, long expectedOffset, long offset, long leaseEpoch) {}
 
     /**
-     * Appends batches and moves cursors, either all of them or none. A log may occur only once among the batches, and a cursor
-     * only once. If all batches were appended before, the cursors were moved, too, and are not looked at.
+     * Appends batches, and moves cursors or settles jobs: all of it or nothing. A log may occur only once among the batches, and a
+     * cursor or a job only once. If all batches were appended before, the rest was done, too, and is not looked at.
      */
-    record Transaction(long timestampMs, List<AppendItem> items, List<CursorMove> moves) implements Command {
+    record Transaction(long timestampMs, List<AppendItem> items, List<CursorMove> moves, List<Settlement> settlements)
+            implements Command {
         public Transaction {
             items = List.copyOf(items);
             moves = List.copyOf(moves);
+            settlements = List.copyOf(settlements);
+            if (!moves.isEmpty() && !settlements.isEmpty()) {
+                throw new IllegalArgumentException("a transaction cannot both move cursors and settle jobs");
+            }
+        }
+
+        public Transaction(long timestampMs, List<AppendItem> items, List<CursorMove> moves) {
+            this(timestampMs, items, moves, List.of());
+        }
+    }
+
+    /** Applies the requests of several clients, in order. The result is {@code Result.Queues}. */
+    record UseQueues(long timestampMs, List<QueueRequest> requests) implements Command {
+        public UseQueues {
+            requests = List.copyOf(requests);
         }
     }
 
@@ -514,6 +530,8 @@ public sealed interface Command {
     /** Returns the version that the state must have for this command. */
     default int stateVersion() {
         return switch (this) {
+            case UseQueues _ -> StateVersion.QUEUES;
+            case Transaction transaction when !transaction.settlements().isEmpty() -> StateVersion.QUEUES;
             case Configure configure
             when configure.changes().keySet().stream().anyMatch(setting -> setting.stateVersion() == 3) -> 3;
             case Append append when AppendItem.needFlags(append.items()) -> 3;

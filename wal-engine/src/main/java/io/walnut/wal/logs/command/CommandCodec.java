@@ -84,6 +84,8 @@ import java.util.TreeMap;
  *                            or 1 u8 | {@link PagedExtents} | parts u32 | {@link ArchivedRange} ...) ... |
  *  end epoch      | 1 | 49 | as 30 | new producer id i64
  *  change access  | 1 | 50 | changes i64 | (key | value) ..., sorted by key
+ *  use queues     | 1 | 51 | timestamp i64 | requests u32 | request ...; see {@link QueueCodec}
+ *  transaction    | 1 | 52 | timestamp i64 | items u32 | flagged item ... | settlements
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -265,6 +267,7 @@ final class CommandCodec {
                 yield target.flip();
             }
             case Compact compact -> compact(compact);
+            case Command.UseQueues use -> QueueCodec.encode(use);
             case Upgrade(long version) -> allocate(11, 8).putLong(version).flip();
             case Rewind(long timestampMs) ->
                 allocate(19, 8).putLong(timestampMs).flip();
@@ -406,17 +409,26 @@ final class CommandCodec {
     }
 
     private static ByteBuffer transaction(Transaction transaction) {
-        ItemPrefix prefix = AppendItem.needFlags(transaction.items()) ? ItemPrefix.FLAGS : ItemPrefix.CONDITION;
+        boolean settles = !transaction.settlements().isEmpty();
+        ItemPrefix prefix =
+                settles || AppendItem.needFlags(transaction.items()) ? ItemPrefix.FLAGS : ItemPrefix.CONDITION;
         int bytes = Math.addExact(8 + 4 + 4, size(transaction.items(), prefix));
+        for (Settlement settlement : transaction.settlements()) {
+            bytes += settlement.sizeBytes();
+        }
         for (CursorMove move : transaction.moves()) {
             bytes += MOVE_BYTES + Bytes.text(move.cursor()).length;
         }
-        ByteBuffer target = allocate(prefix == ItemPrefix.FLAGS ? 27 : 12, bytes)
+        ByteBuffer target = allocate(settles ? 52 : prefix == ItemPrefix.FLAGS ? 27 : 12, bytes)
                 .putLong(transaction.timestampMs())
                 .putInt(transaction.items().size());
         for (AppendItem item : transaction.items()) {
             putFields(target, item, prefix);
             target.put(item.bytes().duplicate());
+        }
+        if (settles) {
+            QueueCodec.put(target, transaction.settlements());
+            return target.flip();
         }
         target.putInt(transaction.moves().size());
         for (CursorMove move : transaction.moves()) {
@@ -471,7 +483,7 @@ final class CommandCodec {
                 .putInt(item.bytes().remaining());
     }
 
-    private static ByteBuffer allocate(int kind, int bytes) {
+    static ByteBuffer allocate(int kind, int bytes) {
         return ByteBuffer.allocate(Math.addExact(2, bytes))
                 .order(ByteOrder.LITTLE_ENDIAN)
                 .put((byte) Command.VERSION)

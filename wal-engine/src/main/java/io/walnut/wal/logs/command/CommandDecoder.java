@@ -209,6 +209,9 @@ final class CommandDecoder {
                         flag(bytes),
                         positive("the new producer id", bytes.i64()));
             case 50 -> access(first, bytes);
+            case 51 -> new Command.UseQueues(first, QueueCodec.requests(bytes));
+            case 52 ->
+                new Transaction(first, items(bytes, ItemPrefix.FLAGS, 0), List.of(), QueueCodec.settlements(bytes));
             default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };
     }
@@ -259,7 +262,7 @@ final class CommandDecoder {
         return text;
     }
 
-    private static int within(String what, int value, long least, long most) throws MalformedException {
+    static int within(String what, int value, long least, long most) throws MalformedException {
         if (value < least || value > most) {
             throw new MalformedException("command: " + what + " is " + value + ", expected " + least + " to " + most);
         }
@@ -306,14 +309,14 @@ final class CommandDecoder {
         return holds;
     }
 
-    private static OffsetRanges ranges(Bytes bytes) throws MalformedException {
+    static OffsetRanges ranges(Bytes bytes) throws MalformedException {
         var ranges = new OffsetRanges.Builder();
         try {
             for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
                 ranges.add(bytes.i64(), bytes.i64());
             }
         } catch (IllegalArgumentException e) {
-            throw new MalformedException("compact command: " + e.getMessage());
+            throw new MalformedException("command: " + e.getMessage());
         }
         return ranges.build();
     }

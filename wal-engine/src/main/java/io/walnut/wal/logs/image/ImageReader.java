@@ -267,7 +267,7 @@ public final class ImageReader {
                     + flags + ": " + LogName.problem(name).orElse("invalid bounds or flags"));
         }
         long further = (flags & Image.FURTHER_FLAGS) != 0 ? in.varint() : 0;
-        if ((further & ~(Image.HOLDS | Image.END_WAS_HIDDEN | Image.DELETED | Image.PAGED)) != 0) {
+        if ((further & ~(Image.HOLDS | Image.END_WAS_HIDDEN | Image.DELETED | Image.PAGED | Image.QUEUES)) != 0) {
             throw new MalformedException("image: log " + id + " has the unknown further flags " + further);
         }
         if ((further & Image.DELETED) != 0) {
@@ -319,6 +319,9 @@ public final class ImageReader {
             Compaction last = log.compaction();
             var hold = new DeleteHolds.Hold(in.varint(), in.varint(), in.varint());
             log.restorePolicy(log.policy(), last.withHolds(last.holds().with(hold)));
+        }
+        if ((further & Image.QUEUES) != 0) {
+            ImageQueues.read(in, log);
         }
         if ((further & Image.END_WAS_HIDDEN) != 0) {
             log.markEndAsHidden();

@@ -2,6 +2,7 @@ package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.BatchSummary;
 import io.walnut.wal.logs.gaps.OffsetRanges;
@@ -52,6 +53,11 @@ public final class Backlogs {
     public Map<String, CursorState> cursors(long logId) {
         LogState log = index.byId.get(logId);
         return log == null ? Map.of() : log.cursors();
+    }
+
+    /** Empty unless the cursor is a queue. */
+    public Optional<QueueInfo> queue(long logId, String cursor, long nowMs) {
+        return new Queues(index).info(logId, cursor, nowMs);
     }
 
     /** Returns the log with that id, if it exists. */

@@ -82,7 +82,10 @@ final class BatchCommands {
                             + " batches were appended before; expected all or none: repeat a request unchanged");
         }
         if (repeated == 0) {
-            refused = cursors.move(transaction.moves(), transaction.timestampMs());
+            refused = transaction.settlements().isEmpty()
+                    ? cursors.move(transaction.moves(), transaction.timestampMs())
+                    : index.queues.settle(
+                            transaction.settlements(), !transaction.items().isEmpty(), transaction.timestampMs());
             if (refused != null) {
                 return refused;
             }

@@ -66,7 +66,7 @@ final class CursorCommands {
     }
 
     /** Returns why a log cannot have this cursor, or null if it can. */
-    private static @Nullable Result refuse(long logId, @Nullable LogState log, String cursor, int others) {
+    static @Nullable Result refuse(long logId, @Nullable LogState log, String cursor, int others) {
         Optional<String> problem = LogName.problem(cursor);
         if (log == null) {
             return LogStateMachine.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
@@ -86,7 +86,7 @@ final class CursorCommands {
                 0);
     }
 
-    private static @Nullable Result refusal(LogState log, Cursors.@Nullable Refusal refusal) {
+    static @Nullable Result refusal(LogState log, Cursors.@Nullable Refusal refusal) {
         return refusal == null
                 ? null
                 : LogStateMachine.rejected(

@@ -6,6 +6,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.HeapMeter;
@@ -112,6 +113,7 @@ public record HeapLimit(long bytes) {
                 }
                 case Command.CommitCursor commit -> move(index.log(commit.name()), commit.cursor(), commit.offset());
                 case Command.Lease lease -> lease(lease);
+                case Command.UseQueues use -> first(use.requests(), request -> queue(request, use.timestampMs()));
                 case Command.OpenProducer open -> open.remove() ? null : useProducer(open.logId(), open.producerId());
                 case Command.ResolveProducer resolve -> resolve(resolve);
                 case Command.SkipOffsets skip ->
@@ -225,6 +227,23 @@ public record HeapLimit(long bytes) {
 
         private @Nullable Kind move(@Nullable LogState log, String cursor, long offset) {
             return log == null || offset == Command.NO_CURSOR || cursor(log, cursor) != null ? null : add(Kind.CURSORS);
+        }
+
+        /** Jobs that are due again are always delivered, because only that empties the table. */
+        private @Nullable Kind queue(QueueRequest request, long nowMs) {
+            var queues = new Queues(index);
+            return switch (request) {
+                case QueueRequest.Configure configure ->
+                    queues.settings(configure.logId(), configure.queue()).isPresent() ? null : add(Kind.CURSORS);
+                case QueueRequest.Reset reset -> reset.unfinished().size() == 0 ? null : grow(Kind.CURSORS);
+                case QueueRequest.Take take ->
+                    queues.supply(take.logId(), take.queue(), nowMs, 1)
+                                    .filter(supply -> supply.due() == 0)
+                                    .isPresent()
+                            ? grow(Kind.CURSORS)
+                            : null;
+                case QueueRequest.Settle _ -> null;
+            };
         }
 
         private @Nullable Kind lease(Command.Lease lease) {

@@ -104,6 +104,7 @@ public final class LogStateMachine implements LogSeries.Logs {
     final LogsById byId = new LogsById(images);
     private final NeededLsns needed = new NeededLsns();
     private final CursorCommands cursors = new CursorCommands(byId);
+    final QueueCommands queues = new QueueCommands(byId);
     private final AtomicLong batchesInHeap = new AtomicLong();
     private final AccessTable access = new AccessTable();
     final TransactionTable transactions = new TransactionTable(this);
@@ -113,6 +114,7 @@ public final class LogStateMachine implements LogSeries.Logs {
     private final SeriesCommands series = new SeriesCommands(this);
     private final DueLogs retention = new DueLogs(byId);
     private final DueLogs compactions = new DueLogs(byId);
+    final DueLogs deadLetters = new DueLogs(byId);
     private final ArchiveIndex archive = new ArchiveIndex(this);
     private final DeletedLogs deleted = new DeletedLogs(this);
     private final List<Listener> listeners = new CopyOnWriteArrayList<>();
@@ -192,6 +194,7 @@ public final class LogStateMachine implements LogSeries.Logs {
         if (log.hasExtras()) { // otherwise it has no settings
             retention.changed(log.id);
             compactions.changed(log.id);
+            deadLetters.changed(log.id);
             archive.due.changed(log.id);
             archive.pagingDue.changed(log.id);
         }
@@ -229,6 +232,10 @@ public final class LogStateMachine implements LogSeries.Logs {
                 case OpenProducer open -> batches.open(open);
                 case ResolveProducer resolve -> batches.resolve(resolve);
                 case Lease lease -> cursors.lease(lsn, lease);
+                case Command.UseQueues use -> {
+                    long _ = advanceTime(use.timestampMs()); // so that a rewind follows a clock that was ahead
+                    yield queues.apply(use);
+                }
                 case Configure configure -> configure(configure);
                 case Command.CreateSeries create -> series.create(create);
                 case Command.GrowSeries grow -> series.grow(grow);
@@ -529,6 +536,12 @@ public final class LogStateMachine implements LogSeries.Logs {
             return rejected(
                     Reason.CURSOR_LEASED, "cursor '" + cursor + "' of log '" + log.name() + "' is leased", log, 0);
         }
+        Result refused = log.queues().isEmpty()
+                ? null
+                : CursorCommands.refusal(log, log.withCursors(all -> all.checkQueue(cursor, offset, timeMs())));
+        if (refused != null) {
+            return refused;
+        }
         return log.commitCursor(cursor, offset) ? done(log) : CursorCommands.tooMany(log);
     }
 
@@ -553,6 +566,7 @@ public final class LogStateMachine implements LogSeries.Logs {
             keys.idempotency.rewind(step);
             retention.allChanged();
             compactions.allChanged();
+            deadLetters.allChanged();
             archive.due.allChanged();
             archive.pagingDue.allChanged();
         }

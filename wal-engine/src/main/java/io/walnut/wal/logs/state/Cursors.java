@@ -6,10 +6,12 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.CursorMove;
 import io.walnut.wal.logs.command.Command.Lease;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The cursors of a log. Not thread-safe. */
+/** The cursors of a log. One that is a queue also has a {@link JobQueue}, and only that moves it. Not thread-safe. */
 public final class Cursors {
     /** Maximum number of cursors of a log. */
     public static final int MAX = 1_000;
@@ -18,6 +20,7 @@ public final class Cursors {
     private static final int CURSOR_BYTES = 88;
 
     private final TreeMap<String, CursorState> byName = new TreeMap<>();
+    private Map<String, JobQueue> queues = Map.of(); // most logs have none
     private long heapBytes;
 
     /** Why a cursor was not changed. */
@@ -49,11 +52,75 @@ public final class Cursors {
 
     void remove(String cursor) {
         heapBytes -= heapBytes(cursor, byName.remove(cursor));
+        if (queues.containsKey(cursor)) {
+            queues.remove(cursor);
+        }
+    }
+
+    /** Returns the queues, sorted by name. Call {@link #follow} after changing one. */
+    public Map<String, JobQueue> queues() {
+        return queues;
+    }
+
+    /** Makes a cursor a queue, and creates it if necessary. */
+    public void addQueue(String name, JobQueue queue) {
+        if (queues.isEmpty()) {
+            queues = new TreeMap<>();
+        }
+        queues.put(name, queue);
+        put(name, get(name));
+    }
+
+    /** Moves the cursor of a queue to the lowest unfinished offset. */
+    public void follow(String name, long nowMs) {
+        long offset = Objects.requireNonNull(queues.get(name)).offset();
+        if (offset != get(name).offset()) {
+            put(name, get(name).moved(offset, nowMs));
+        }
+    }
+
+    /** Changes all queues in a way that does not count as progress of their consumers. */
+    void changeQueues(Consumer<JobQueue> change) {
+        queues.forEach((name, queue) -> {
+            change.accept(queue);
+            follow(name, get(name).movedMs());
+        });
+    }
+
+    /** Returns why the deliveries of a queue must not be forgotten now, or null if they may. */
+    public @Nullable Refusal checkUnlocked(String name, long nowMs) {
+        JobQueue queue = queues.get(name);
+        long locked = queue == null ? 0 : queue.info(nowMs, 0).locked();
+        return locked == 0
+                ? null
+                : new Refusal(
+                        Reason.QUEUE_CONFLICT,
+                        "queue '" + name + "' has " + locked
+                                + " locked jobs; stop its consumers, and wait until their locks have expired",
+                        0);
+    }
+
+    /** Returns why a cursor cannot be set to an offset, or be removed, if the reason is that it is a queue. */
+    public @Nullable Refusal checkQueue(String name, long offset, long nowMs) {
+        if (offset == Command.NO_CURSOR) {
+            return checkUnlocked(name, nowMs);
+        }
+        return queues.containsKey(name)
+                ? new Refusal(
+                        Reason.QUEUE_CONFLICT,
+                        "cursor '" + name
+                                + "' is a queue, which moves as its jobs are finished; take jobs from it, or move it with 'walnut group seek'",
+                        0)
+                : null;
     }
 
     /** Returns an estimate of the heap that the cursors take. */
     long heapBytes() {
-        return heapBytes;
+        long bytes = heapBytes;
+        for (JobQueue queue : queues.values()) {
+            bytes += queue.heapBytes();
+        }
+        return bytes;
     }
 
     private static int heapBytes(String cursor, @Nullable CursorState state) {
@@ -65,6 +132,7 @@ public final class Cursors {
      * clock was corrected, and keep their duration.
      */
     void rewind(Rewinds.Step step) {
+        changeQueues(queue -> queue.rewind(step));
         byName.replaceAll((_, cursor) -> cursor.leaseExpiresMs() > step.toMs() + step.distanceMs() / 2
                 ? cursor.leased(cursor.owner(), cursor.leaseEpoch(), step.apply(cursor.leaseExpiresMs()))
                 : cursor);
@@ -72,6 +140,9 @@ public final class Cursors {
 
     /** Returns why a cursor cannot be moved, or null if it can. */
     public @Nullable Refusal check(CursorMove move, long nowMs) {
+        if (queues.containsKey(move.cursor())) {
+            return checkQueue(move.cursor(), move.offset(), nowMs);
+        }
         CursorState cursor = get(move.cursor());
         if (move.leaseEpoch() == Command.NO_EPOCH && cursor.isLeased(nowMs)) {
             return leased(move.cursor(), cursor);
@@ -102,6 +173,9 @@ public final class Cursors {
 
     /** Returns why a lease cannot be taken, extended or ended, or null if it can. */
     public @Nullable Refusal check(Lease lease, long nowMs) {
+        if (queues.containsKey(lease.cursor())) {
+            return checkQueue(lease.cursor(), 0, nowMs);
+        }
         CursorState cursor = get(lease.cursor());
         if (lease.epoch() != Command.NO_EPOCH) {
             boolean revives = cursor.owner().isEmpty() && lease.durationMs() > 0;

@@ -98,6 +98,7 @@ public final class LogState extends BatchIndex {
         if (source != null) {
             Extras own = new Extras();
             source.cursors.all().forEach(own.cursors::put);
+            source.cursors.queues().forEach((name, queue) -> own.cursors.addQueue(name, queue.copy()));
             own.settings = source.settings;
             own.policy = source.policy;
             own.attributes = source.attributes;
@@ -110,7 +111,7 @@ public final class LogState extends BatchIndex {
         }
     }
 
-    /** Returns a copy for an image. Its cost depends on the number of cursors and producers, but not on that of batches. */
+    /** Returns a copy for an image. Its cost depends on the number of cursors, producers and unfinished jobs, but not on that of batches. */
     public synchronized LogState copy() {
         return new LogState(this);
     }
@@ -137,6 +138,16 @@ public final class LogState extends BatchIndex {
     /** Returns a copy of the cursors, sorted by name. */
     public synchronized Map<String, CursorState> cursors() {
         return extras == null ? Map.of() : new TreeMap<>(extras.cursors.all());
+    }
+
+    /** Returns the queues, sorted by name. The caller must hold the monitor of this log while it uses them. */
+    public synchronized Map<String, JobQueue> queues() {
+        return extras == null ? Map.of() : extras.cursors.queues();
+    }
+
+    /** Returns when the next job of a queue is to become a dead letter. */
+    public synchronized long deadLetterDueMs() {
+        return queues().values().stream().mapToLong(JobQueue::deadDueMs).min().orElse(DueLogs.NEVER);
     }
 
     /** Checks or changes the producers. */
@@ -519,6 +530,8 @@ public final class LogState extends BatchIndex {
         }
         LiveOffsets before = liveOffsets();
         if (extras != null) {
+            OffsetRanges gaps = extras.compaction.removed();
+            extras.cursors.changeQueues(queue -> queue.trim(offset, gaps));
             extras.compaction = extras.compaction.within(offset, endOffset());
             extras.archived = extras.archived.trim(offset);
         }
@@ -693,6 +706,7 @@ public final class LogState extends BatchIndex {
         LiveOffsets before = liveOffsets();
         Compaction within = next.within(startOffset(), stableOffset());
         extras().compaction = compaction().then(within);
+        extras().cursors.changeQueues(queue -> queue.forget(within.removed()));
         return remove(before, localOffset(), within.removed(), dropped);
     }
 

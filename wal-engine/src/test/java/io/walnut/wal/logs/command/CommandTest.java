@@ -8,6 +8,7 @@ import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
@@ -91,9 +92,33 @@ public class CommandTest {
 
     public static final Map<String, Command> KINDS_FROM_49 = new TreeMap<>(Map.of(
             "0131 0500000000000000 010074 0700000000000000 02000000 01 0800000000000000",
-                    new Command.EndTransaction(5, "t", PRODUCER, true, 8),
+            new Command.EndTransaction(5, "t", PRODUCER, true, 8),
             "0132 0200000000000000 010061 0000 010062 010076",
-                    new Command.ChangeAccess(new TreeMap<>(Map.of("b", "v", "a", "")))));
+            new Command.ChangeAccess(new TreeMap<>(Map.of("b", "v", "a", ""))),
+            "0133 0100000000000000 04000000 "
+                    + "01 0200000000000000 010071 0300000000000000 04000000 0500000000000000 0600000000000000 010064 0700000000000000 "
+                    + "02 0200000000000000 010071 0900000000000000 01000000 0100000000000000 0300000000000000 "
+                    + "03 0200000000000000 010071 0300000000000000 0400000000000000 05000000 0600000000000000 0700000000000000 "
+                    + "04 01000000 0200000000000000 010071 0300000000000000 0400000000000000 0500000000000000 01 0600000000000000 010065 ",
+            new Command.UseQueues(
+                    1,
+                    List.of(
+                            new QueueRequest.Configure(2, "q", new QueueSettings(3, 4, 5, 6, "d"), 7),
+                            new QueueRequest.Reset(
+                                    2,
+                                    "q",
+                                    9,
+                                    new OffsetRanges.Builder().add(1, 3).build()),
+                            new QueueRequest.Take(2, "q", 3, 4, 5, 6, 7),
+                            new QueueRequest.Settle(
+                                    List.of(new Settlement(2, "q", 3, 4, 5, Settlement.Outcome.RELEASE, 6, "e"))))),
+            "0134 0100000000000000 00000000 01000000 "
+                    + "0200000000000000 010071 0300000000000000 0400000000000000 0500000000000000 05 ffffffffffffffff 0000 ",
+            new Command.Transaction(
+                    1,
+                    List.of(),
+                    List.of(),
+                    List.of(new Settlement(2, "q", 3, 4, 5, Settlement.Outcome.DEAD_LETTER, -1, "")))));
 
     private static final List<Command> ALL = List.of(
             new Command.Create(5, "a/b"),

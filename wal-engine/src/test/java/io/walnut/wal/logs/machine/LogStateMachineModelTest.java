@@ -323,7 +323,7 @@ class LogStateMachineModelTest {
     /** The model does not know the words of a refusal. */
     private static Result withoutText(Result result) {
         return switch (result) {
-            case Result.Done _, Result.Leased _, Result.Opened _, Result.Initialized _ -> result;
+            case Result.Done _, Result.Leased _, Result.Opened _, Result.Initialized _, Result.Queues _ -> result;
             case Result.Rejected(Result.Rejection rejection) -> new Result.Rejected(withoutText(rejection));
             case Result.Appends(List<AppendOutcome> outcomes) ->
                 new Result.Appends(outcomes.stream()

@@ -194,7 +194,7 @@ final class NaiveLogs {
                 yield new Result.Appends(List.of());
             }
             case Command.Rewind _ -> throw new UnsupportedOperationException("RewindTest has the model of times");
-            case Command.Transaction(long timestampMs, List<AppendItem> items, List<Command.CursorMove> moves) ->
+            case Command.Transaction(long timestampMs, List<AppendItem> items, List<Command.CursorMove> moves, var _) ->
                 transaction(lsn, timestampMs, items, moves);
             case Command.Lease lease -> lease(lsn, lease);
             case Command.Configure configure
@@ -214,6 +214,7 @@ final class NaiveLogs {
                     Command.ForgetDeletedLogs _,
                     Command.ChangePages _,
                     Command.ChangeAccess _,
+                    Command.UseQueues _,
                     Command.SkipOffsets _,
                     Command.ExpireTransactions _ -> throw new IllegalArgumentException("not in this model: " + command);
             case Command.Expire(long timestampMs, List<Long> ids) -> expire(lsn, due(timestampMs, version < 3), ids);

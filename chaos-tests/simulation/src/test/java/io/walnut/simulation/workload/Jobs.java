@@ -1,0 +1,244 @@
+package io.walnut.simulation.workload;
+
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import io.walnut.node.service.AppendReceipt;
+import io.walnut.node.service.CursorUpdate;
+import io.walnut.node.service.Delivery;
+import io.walnut.node.service.JobOperations;
+import io.walnut.node.service.NewBatch;
+import io.walnut.node.service.OffsetSpec;
+import io.walnut.node.service.QueueOperations;
+import io.walnut.node.service.ServiceException;
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.wal.logs.QueueInfo;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Settlement;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+import jdk.jfr.Event;
+
+/** Consumers of queues that are slow, fail, die and repeat their requests, and the operator of these queues. */
+public final class Jobs implements Activity {
+    private static final String QUEUE = "jobs";
+    private static final List<String> NAMES = List.of("a", Scene.TOPIC, "a", Scene.TOPIC, "b");
+
+    private final Scene scene;
+    private final Model model;
+    private final SimulatedClient operator;
+    private final List<SimulatedClient> consumers;
+
+    public Jobs(Scene scene) {
+        this.scene = scene;
+        this.model = scene.model;
+        this.operator = new SimulatedClient(scene, "The operator of the queues");
+        this.consumers = IntStream.rangeClosed(1, 3)
+                .mapToObj(number -> new SimulatedClient(scene, "Consumer " + number))
+                .toList();
+    }
+
+    @Override
+    public List<Event> events() {
+        return List.of(operator.event(2, this::operate), new Event(14, random -> {
+            SimulatedClient consumer = Scene.pick(random, consumers);
+            consumer.start(random, own -> consume(own, consumer));
+        }));
+    }
+
+    private void operate(RandomGenerator random) throws Exception {
+        String name = Scene.pick(random, NAMES);
+        switch (random.nextInt(8)) {
+            case 0 -> {
+                operator.say("deletes the queue of " + name);
+                operator.call((node, call) -> {
+                    node.service().queues().delete(call, name, QUEUE);
+                    return true;
+                });
+            }
+            case 1 -> {
+                operator.say("moves the queue of " + name + " to the start");
+                operator.call((node, call) -> node.service().groups().seek(call, QUEUE, name, OffsetSpec.START, false));
+            }
+            case 2 -> {
+                String log = Scene.anyLog(random);
+                var update = new CursorUpdate(log, QUEUE, scene.anyOffset(random, log), OptionalLong.empty(), 0);
+                operator.say("sets the cursor " + QUEUE + " of " + log + " to " + update.offset());
+                operator.call((node, call) -> node.service().cursors().commit(call, Command.ANY_LOG, update));
+            }
+            default -> configure(random, operator, name);
+        }
+    }
+
+    /** A queue would switch the state to its version, and other activities need time on the older ones. */
+    private void configure(RandomGenerator random, SimulatedClient client, String name) throws Exception {
+        if (model.version() < StateVersion.QUEUES && random.nextInt(20) > 0) {
+            return;
+        }
+        var changes = new QueueOperations.Changes(
+                OptionalLong.of(Scene.pick(random, List.of(50L, 1_000L, 30_000L))),
+                OptionalLong.of(1 + random.nextInt(3)),
+                OptionalLong.of(Scene.pick(random, List.of(0L, 500L))),
+                OptionalLong.of(
+                        random.nextInt(4) == 0 ? Scene.anyDuration(random).toMillis() : 0),
+                Scene.pick(
+                        random,
+                        List.of(
+                                Optional.<String>empty(),
+                                Optional.<String>empty(),
+                                Optional.of("b"),
+                                Optional.of(Scene.TOPIC),
+                                Optional.of(""))));
+        client.say("configures the queue of " + name + " with " + changes);
+        client.call((node, call) -> node.service().queues().configure(call, name, QUEUE, changes, OffsetSpec.START));
+    }
+
+    private void consume(RandomGenerator random, SimulatedClient consumer) throws Exception {
+        String name = Scene.pick(random, NAMES);
+        if (model.find(name)
+                .or(() -> model.find(name + "/0"))
+                .filter(log -> model.queues.of(log).contains(QUEUE))
+                .isEmpty()) {
+            configure(random, consumer, name);
+        }
+        var demand = new JobOperations.Demand(
+                1 + random.nextInt(5),
+                random.nextInt(4) == 0 ? 1 : JobOperations.MAX_BYTES,
+                Settlement.DEFAULT_DURATION,
+                random.nextLong());
+        Duration wait = Duration.ofMillis(random.nextInt(3) == 0 ? random.nextLong(3000) : 0);
+        for (Delivery.Job job : take(consumer, name, demand, wait)) {
+            consumer.environment.sleep(Duration.ofMillis(random.nextLong(random.nextInt(4) == 0 ? 2000 : 50)));
+            try {
+                work(random, consumer, name, job);
+            } catch (ServiceException e) {
+                consumer.say("gets " + e.code());
+            }
+        }
+    }
+
+    private List<Delivery.Job> take(SimulatedClient consumer, String name, JobOperations.Demand demand, Duration wait)
+            throws Exception {
+        Delivery delivery = consumer.call(
+                        (node, call) -> node.service().jobs().take(call, name, QUEUE, demand, wait, () -> false))
+                .orElse(null);
+        List<Delivery.Job> jobs = delivery == null ? List.of() : delivery.jobs();
+        for (Delivery.Job job : jobs) {
+            ModelRecord expected =
+                    model.log(job.receipt().logId()).records.get(job.receipt().offset());
+            List<WrittenRecord> found = WrittenRecord.decode(job.record().bytes());
+            check(
+                    expected != null && found.equals(List.of(expected.payload)),
+                    "a job has its record",
+                    () -> found + ", expected " + expected);
+            consumer.say("takes " + expected + " in attempt " + job.attempt());
+        }
+        return jobs;
+    }
+
+    private void work(RandomGenerator random, SimulatedClient consumer, String name, Delivery.Job job)
+            throws Exception {
+        long delayMs = random.nextBoolean()
+                ? Settlement.DEFAULT_DURATION
+                : Scene.anyDuration(random).toMillis();
+        switch (random.nextInt(10)) {
+            case 0, 1 -> consumer.say("forgets offset " + job.receipt().offset());
+            case 2 -> settle(consumer, name, job, Settlement.Outcome.RELEASE, delayMs, List.of());
+            case 3 -> settle(consumer, name, job, Settlement.Outcome.REJECT, Settlement.DEFAULT_DURATION, List.of());
+            case 4 -> {
+                settle(consumer, name, job, Settlement.Outcome.EXTEND, delayMs, List.of());
+                work(random, consumer, name, job);
+            }
+            case 5 -> settle(consumer, name, job, Settlement.Outcome.ACK, Settlement.DEFAULT_DURATION, List.of());
+            default -> storeResult(consumer, name, job, Scene.anyLog(random));
+        }
+    }
+
+    private void storeResult(SimulatedClient consumer, String name, Delivery.Job job, String output) throws Exception {
+        var result = new WrittenRecord(null, scene.newValue());
+        model.promises.whenAppended(
+                result,
+                record -> check(
+                        model.queues.hasJustEnded(
+                                job.receipt().logId(), QUEUE, job.receipt().offset()),
+                        "a result ends its job",
+                        record::toString));
+        model.promises.atMostOnce(List.of(result), 0);
+        NewBatch batch = consumer.batch(output, List.of(result), null, OptionalLong.empty());
+        try {
+            AppendReceipt receipt = settle(
+                            consumer, name, job, Settlement.Outcome.ACK, Settlement.DEFAULT_DURATION, List.of(batch))
+                    .getFirst();
+            model.promises.acknowledged(output, receipt.firstOffset(), List.of(result));
+        } catch (ServiceException e) {
+            if (!consumer.inDoubt) {
+                model.promises.refused(List.of(result));
+            }
+            throw e;
+        }
+    }
+
+    private List<AppendReceipt> settle(
+            SimulatedClient consumer,
+            String name,
+            Delivery.Job job,
+            Settlement.Outcome outcome,
+            long durationMs,
+            List<NewBatch> results)
+            throws Exception {
+        consumer.say("settles offset " + job.receipt().offset() + " of " + name + " with " + outcome
+                + (results.isEmpty()
+                        ? ""
+                        : " and a result in " + results.getFirst().log()));
+        var answer = new JobOperations.Answer(job.receipt().toString(), outcome, durationMs, "failed");
+        return consumer.call((node, call) -> node.service().jobs().settle(call, name, QUEUE, List.of(answer), results));
+    }
+
+    /** Every lock and delay is over by now, so a consumer can finish all jobs except those whose dead letters have no place. */
+    @Override
+    public void afterQuietWeek(RandomGenerator random) {
+        SimulatedClient consumer = consumers.getFirst();
+        consumer.start(random, _ -> {
+            for (ModelLog log : model.logs()) {
+                if (model.queues.of(log).contains(QUEUE)) {
+                    drain(consumer, log);
+                }
+            }
+        });
+    }
+
+    private void drain(SimulatedClient consumer, ModelLog log) throws Exception {
+        var demand = new JobOperations.Demand(JobOperations.MAX_JOBS, JobOperations.MAX_BYTES, 60_000, 0);
+        for (var jobs = take(consumer, log.name, demand, Duration.ZERO);
+                !jobs.isEmpty();
+                jobs = take(consumer, log.name, demand, Duration.ZERO)) {
+            var answers = jobs.stream()
+                    .map(job -> new JobOperations.Answer(
+                            job.receipt().toString(), Settlement.Outcome.ACK, Settlement.DEFAULT_DURATION, ""))
+                    .toList();
+            consumer.call((node, call) -> node.service().jobs().settle(call, log.name, QUEUE, answers, List.of()));
+        }
+        QueueInfo info = model.queues.info(log, QUEUE, scene.scheduler.millis());
+        String letters = info.settings().deadLetterLog();
+        List<ModelLog> targets = model.logs().stream()
+                .filter(other -> other.name.equals(letters) || other.name.startsWith(letters + "/"))
+                .toList();
+        boolean noPlace = !letters.isEmpty()
+                && (targets.isEmpty()
+                        || targets.stream()
+                                .anyMatch(target -> target.sealed || target.isCompacted() || target.writerEpoch > 0));
+        // Dead letters of another queue may have arrived just now.
+        long delayed = log.live()
+                .filter(record -> record.appendedMs + info.settings().delayMs() + model.clockSlackMs + 1000
+                        > scene.scheduler.millis())
+                .count();
+        check(info.depth() <= delayed + (noPlace ? info.dead() : 0), "every job ends", () -> log.name + " " + info);
+    }
+}

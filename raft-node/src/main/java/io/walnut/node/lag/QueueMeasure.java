@@ -1,0 +1,36 @@
+package io.walnut.node.lag;
+
+import io.walnut.node.metrics.Metric;
+import io.walnut.wal.logs.QueueInfo;
+
+/** What the metrics say about a queue besides the lag of its cursor. */
+enum QueueMeasure {
+    LOCKED(Metric.WALNUT_QUEUE_LOCKED_JOBS),
+    RETRYING(Metric.WALNUT_QUEUE_RETRYING_JOBS),
+    DEAD(Metric.WALNUT_QUEUE_DEAD_PENDING_JOBS),
+    REDELIVERIES(Metric.WALNUT_QUEUE_REDELIVERIES_TOTAL),
+    DEAD_LETTERS(Metric.WALNUT_QUEUE_DEAD_LETTERS_TOTAL),
+    TRIMMED(Metric.WALNUT_QUEUE_TRIMMED_JOBS_TOTAL);
+
+    final Metric metric;
+
+    QueueMeasure(Metric metric) {
+        this.metric = metric;
+    }
+
+    boolean isTotal() {
+        return this == REDELIVERIES || this == DEAD_LETTERS || this == TRIMMED;
+    }
+
+    double of(QueueInfo queue) {
+        return (double)
+                switch (this) {
+                    case LOCKED -> queue.locked();
+                    case RETRYING -> queue.retrying();
+                    case DEAD -> queue.dead();
+                    case REDELIVERIES -> queue.totals().redeliveries();
+                    case DEAD_LETTERS -> queue.totals().deadLetters();
+                    case TRIMMED -> queue.totals().trimmed();
+                };
+    }
+}

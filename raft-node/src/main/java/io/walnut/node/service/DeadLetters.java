@@ -1,0 +1,264 @@
+package io.walnut.node.service;
+
+import com.google.common.util.concurrent.RateLimiter;
+import io.walnut.node.batch.BatchCompression;
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.task.Environment;
+import io.walnut.node.task.PeriodicTask;
+import io.walnut.wal.logs.JobRange;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.RecordTimes;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.Settlement;
+import io.walnut.wal.logs.machine.Queues;
+import io.walnut.wal.record.BatchView;
+import io.walnut.wal.record.BatchWriter;
+import io.walnut.wal.record.Header;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Turns the jobs that are rejected or have used up their attempts into dead letters, while this node leads. One command appends the letters
+ * and finishes their jobs. If that fails, the jobs stay in their queue, where the metrics show them.
+ */
+final class DeadLetters implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(DeadLetters.class);
+    private static final String HEADER = "walnut-dead-letter-";
+    private static final Duration INTERVAL = Duration.ofMillis(500);
+    private static final Duration RETRY_PAUSE = Duration.ofSeconds(5);
+    private static final int MAX_LETTERS = 100;
+
+    private final LogReplica replica;
+    private final LogLeader leader;
+    private final TopicNames names;
+    private final NodeConfig config;
+    private final Environment environment;
+    private final ScheduledExecutorService timer;
+    private final RateLimiter warnings = RateLimiter.create(1.0 / 60);
+
+    /** When to try again, by the id of the log and the name of the queue. Used only by the timer. */
+    private final Map<String, Long> pausedUntilNanos = new HashMap<>();
+
+    DeadLetters(LogReplica replica, LogLeader leader, TopicNames names, NodeConfig config) {
+        this.replica = replica;
+        this.leader = leader;
+        this.names = names;
+        this.config = config;
+        this.environment = replica.environment();
+        this.timer = environment.newTimer("dead-letters");
+        new PeriodicTask("write dead letters", this::writeAll).schedule(timer, INTERVAL, INTERVAL);
+    }
+
+    private void writeAll() {
+        try {
+            leader.requireLeader();
+            for (boolean more = true; more && !timer.isShutdown(); ) {
+                pausedUntilNanos.values().removeIf(until -> environment.nanoTime() - until >= 0);
+                more = false;
+                for (Queues.Dead dead : replica.queues().dead(leader.nowMs(), MAX_LETTERS)) {
+                    more |= tryToWrite(dead);
+                }
+            }
+        } catch (ServiceException e) {
+            pausedUntilNanos.clear(); // this node does not lead
+        }
+    }
+
+    private boolean tryToWrite(Queues.Dead dead) {
+        String key = dead.logId() + " " + dead.queue();
+        LogInfo log = replica.find(dead.logId()).orElse(null);
+        if (log == null || pausedUntilNanos.containsKey(key)) {
+            return false;
+        }
+        try {
+            write(log, dead);
+            return true;
+        } catch (ServiceException e) {
+            // These two mean that a consumer or a trim was quicker.
+            if (e.code() != Code.LOCK_LOST && e.code() != Code.OFFSET_TRIMMED) {
+                pausedUntilNanos.put(key, environment.nanoTime() + RETRY_PAUSE.toNanos());
+                if (warnings.tryAcquire()) {
+                    LOG.warn(
+                            "queue={} log={}: cannot write dead letters to '{}', and keeps their jobs: {}",
+                            dead.queue(),
+                            log.name(),
+                            dead.settings().deadLetterLog(),
+                            e.getMessage());
+                }
+            }
+            return false;
+        }
+    }
+
+    private void write(LogInfo log, Queues.Dead dead) throws ServiceException {
+        List<JobRange> ranges = dead.ranges().stream()
+                .sorted(Comparator.comparingLong(JobRange::from))
+                .toList();
+        List<AppendItem> items = List.of();
+        if (!dead.settings().deadLetterLog().isEmpty()) {
+            LogInfo target = target(log, dead.settings().deadLetterLog());
+            LogPolicy policy = replica.policy(target.id());
+            var reader = new JobReader(replica, log, config.limits().batchBytes() / 2);
+            reader.read(ranges);
+            List<JobRange> written = new ArrayList<>();
+            ByteBuffer letters = letters(new Delivery(log, ranges, reader.runs(), 0, 0), dead.queue(), policy, written);
+            if (written.isEmpty()) {
+                return; // a compaction has removed the records, and their jobs
+            }
+            ranges = written;
+            items = List.of(item(target, policy, letters, written.size()));
+        }
+        List<Settlement> settlements = ranges.stream()
+                .map(range -> Settlement.of(
+                        log.id(), dead.queue(), range, Settlement.Outcome.DEAD_LETTER, Settlement.DEFAULT_DURATION))
+                .toList();
+        try {
+            var result = (Result.Appends) environment
+                    .orTimeout(
+                            leader.apply(new Command.Transaction(leader.nowMs(), items, List.of(), settlements)),
+                            config.append().timeout())
+                    .join();
+            if (!items.isEmpty() && result.outcomes().getFirst() instanceof Result.NotAppended(Result.Rejection why)) {
+                throw ServiceException.rejected(why);
+            }
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof TimeoutException
+                    ? ServiceException.unavailable("no majority answered in time")
+                    : ServiceException.from(e);
+        }
+    }
+
+    /** The letters of one log all go to the same partition of a topic. */
+    private LogInfo target(LogInfo source, String name) throws ServiceException {
+        LogInfo target = names.resolve(name)
+                .flatMap(series ->
+                        replica.find(series.logName(Math.floorMod(source.id(), Math.max(1, series.count())))))
+                .orElseThrow(() -> ServiceException.notFound(name));
+        checkTarget(replica, target);
+        return target;
+    }
+
+    static void checkTarget(LogReplica replica, LogInfo target) throws ServiceException {
+        String problem = replica.policy(target.id()).compactByKey()
+                ? "is compacted by key, which would remove dead letters"
+                : target.sealed()
+                        ? "is sealed"
+                        : replica.writerEpoch(target.id()) != Command.NO_EPOCH
+                                ? "accepts only a writer with an epoch"
+                                : "";
+        if (!problem.isEmpty()) {
+            throw ServiceException.refused(
+                    "the dead-letter log '" + target.name() + "' " + problem + "; choose another log");
+        }
+    }
+
+    /** Returns as many letters as fit into a batch, and adds their jobs to {@code written}. */
+    private ByteBuffer letters(Delivery dead, String queue, LogPolicy policy, List<JobRange> written)
+            throws ServiceException {
+        List<ByteBuffer> letters = new ArrayList<>();
+        int bytes = 0;
+        for (Delivery.Job job : dead.jobs()) {
+            long offset = job.receipt().offset();
+            JobRange range = dead.ranges().stream()
+                    .filter(each -> each.to() > offset)
+                    .findFirst()
+                    .orElseThrow();
+            var description = new Description(dead.log().name(), offset, queue, range.attempts(), range.failure());
+            ByteBuffer letter = description.letter(job.record());
+            try {
+                RecordTimes _ = check(policy, letter, 1);
+            } catch (ServiceException e) {
+                letter = description.letter(null);
+            }
+            if (!letters.isEmpty()
+                    && (letters.size() == MAX_LETTERS
+                            || bytes + letter.remaining() > config.limits().batchBytes())) {
+                break;
+            }
+            letters.add(letter);
+            bytes += letter.remaining();
+            written.add(range.between(offset, offset + 1));
+        }
+        ByteBuffer batch = ByteBuffer.allocate(bytes);
+        letters.forEach(batch::put);
+        return batch.flip();
+    }
+
+    private RecordTimes check(LogPolicy policy, ByteBuffer batch, int count) throws ServiceException {
+        return new BatchCheck(config.limits(), policy).check(batch, count, BatchCheck.crc32c(batch));
+    }
+
+    private AppendItem item(LogInfo target, LogPolicy policy, ByteBuffer letters, int count) throws ServiceException {
+        RecordTimes times = check(policy, letters, count);
+        ByteBuffer stored = BatchCompression.compress(letters.asReadOnlyBuffer(), policy.codec());
+        return new AppendItem(target.id(), 0, 0, 0, count, BatchCheck.crc32c(letters), stored).withRecordTimes(times);
+    }
+
+    /** What the headers of a letter say. They are those of the client's {@code DeadLetter}. */
+    private record Description(String log, long offset, String group, int attempts, String error) {
+        /** Without a record, the letter has only the description. */
+        ByteBuffer letter(RecordPage.@Nullable Run failed) throws ServiceException {
+            BatchView record = new BatchView();
+            boolean complete = failed != null && JobReader.next(record.over(failed.bytes()), offset);
+            List<Header> headers = new ArrayList<>();
+            if (complete) {
+                record.eachHeader((name, value) -> {
+                    if (!name.startsWith(HEADER)) { // a replayed letter can fail again
+                        headers.add(
+                                record.hasNullHeaderValue()
+                                        ? Header.withNullValue(name)
+                                        : new Header(name, array(value)));
+                    }
+                });
+            }
+            headers.addAll(List.of(
+                    header("log", log),
+                    header("offset", offset),
+                    header("group", group),
+                    header("attempts", attempts),
+                    header("error", error),
+                    header("complete", complete)));
+            BatchWriter writer = complete
+                    ? new BatchWriter()
+                            .add(
+                                    record.key(),
+                                    record.hasNullValue() ? null : record.value(),
+                                    headers,
+                                    record.timeMs(BatchWriter.BATCH_TIME))
+                    : new BatchWriter().add(null, ByteBuffer.allocate(0), headers, BatchWriter.BATCH_TIME);
+            return writer.bytes();
+        }
+
+        private static Header header(String name, Object value) {
+            return new Header(HEADER + name, value.toString().getBytes(StandardCharsets.UTF_8));
+        }
+
+        private static byte[] array(ByteBuffer buffer) {
+            byte[] bytes = new byte[buffer.remaining()];
+            buffer.get(buffer.position(), bytes);
+            return bytes;
+        }
+    }
+
+    @Override
+    public void close() {
+        timer.shutdown(); // an interrupt would close the file that it is reading
+    }
+}

@@ -1,0 +1,47 @@
+package io.walnut.wal.logs;
+
+/**
+ * Adjacent jobs of a queue that were taken together, and are not finished. Each offset has a record.
+ *
+ * @param to the offset after the last job
+ * @param attempts how often the jobs have been delivered
+ * @param dueMs when the lock or the delay ends, by the clock of the leader
+ * @param receipt identifies the last delivery
+ * @param requestId the id of the request that has the lock, or 0
+ * @param error why the last attempt that has ended did not finish the jobs; may be empty
+ */
+public record JobRange(
+        long from, long to, Status status, int attempts, long dueMs, long receipt, long requestId, String error) {
+    public static final int MAX_ERROR_LENGTH = 256;
+    public static final String LOCK_EXPIRED = "the lock has expired";
+
+    /** Images store a status as its position. */
+    public enum Status {
+        /** The receipt is valid, also after {@code dueMs}. */
+        LOCKED,
+        RELEASED,
+        REJECTED
+    }
+
+    /** Returns jobs that have never been delivered. */
+    public static JobRange fresh(long from, long to) {
+        return new JobRange(from, to, Status.RELEASED, 0, 0, 0, 0, "");
+    }
+
+    public long size() {
+        return to - from;
+    }
+
+    public JobRange between(long newFrom, long newTo) {
+        return new JobRange(newFrom, newTo, status, attempts, dueMs, receipt, requestId, error);
+    }
+
+    public JobRange dueAt(long timeMs) {
+        return new JobRange(from, to, status, attempts, timeMs, receipt, requestId, error);
+    }
+
+    /** Returns why the jobs are due, provided that they are. */
+    public String failure() {
+        return status == Status.LOCKED ? LOCK_EXPIRED : error;
+    }
+}

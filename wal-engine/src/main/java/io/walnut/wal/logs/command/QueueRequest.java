@@ -1,0 +1,63 @@
+package io.walnut.wal.logs.command;
+
+import io.walnut.wal.logs.QueueSettings;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.List;
+
+/** A part of {@link Command.UseQueues}. Each one succeeds or fails on its own. */
+public sealed interface QueueRequest {
+    /**
+     * Creates a queue, or replaces its settings. A cursor of that name becomes the queue, and keeps its offset.
+     *
+     * @param startOffset where a queue without a cursor begins
+     */
+    record Configure(long logId, String queue, QueueSettings settings, long startOffset) implements QueueRequest {}
+
+    /**
+     * Forgets all deliveries. Refused while a job is locked.
+     *
+     * @param unfinished the offsets below {@code nextOffset} that are to be delivered, too
+     */
+    record Reset(long logId, String queue, long nextOffset, OffsetRanges unfinished) implements QueueRequest {}
+
+    /**
+     * Locks up to {@code count} jobs: first those that are due again, then new ones.
+     *
+     * @param requestId unless it is 0, a repeat gets the jobs that the first request still has
+     * @param receipt a random number
+     * @param belowOffset new jobs must lie below it
+     */
+    record Take(long logId, String queue, long requestId, long receipt, int count, long lockMs, long belowOffset)
+            implements QueueRequest {
+        public Take {
+            QueueSettings.checkDuration("lock", lockMs, 1);
+        }
+    }
+
+    /** Applies all of the settlements, or none. */
+    record Settle(List<Settlement> settlements) implements QueueRequest {
+        public Settle {
+            settlements = List.copyOf(settlements);
+        }
+    }
+
+    /** Returns its length in a command. */
+    default int sizeBytes() {
+        return switch (this) {
+            case Configure configure ->
+                1
+                        + 5 * Long.BYTES
+                        + 4
+                        + QueueCodec.size(configure.queue)
+                        + QueueCodec.size(configure.settings.deadLetterLog());
+            case Reset reset -> 1 + 2 * Long.BYTES + 4 + QueueCodec.size(reset.queue) + 16 * reset.unfinished.size();
+            case Take take -> 1 + 5 * Long.BYTES + 4 + QueueCodec.size(take.queue);
+            case Settle settle ->
+                1
+                        + 4
+                        + settle.settlements.stream()
+                                .mapToInt(Settlement::sizeBytes)
+                                .sum();
+        };
+    }
+}

@@ -1,0 +1,106 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.JobRange;
+import io.walnut.wal.logs.QueueInfo;
+import io.walnut.wal.logs.QueueSettings;
+import io.walnut.wal.logs.state.JobQueue;
+import io.walnut.wal.logs.state.LogState;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiFunction;
+
+/** Reads the state of queues. Does no I/O. Thread-safe. */
+public final class Queues {
+    private final LogStateMachine index;
+
+    /**
+     * What a take would find.
+     *
+     * @param due the number of jobs that are due again, counted up to a limit
+     * @param nextOffset the first record that has never been delivered
+     * @param fresh how many jobs from there on may be delivered. Gaps can make it too high, but not if it is 1
+     * @param dueMs when the next job is due again; {@link Long#MAX_VALUE} for never
+     */
+    public record Supply(QueueSettings settings, long due, long nextOffset, long fresh, long dueMs) {}
+
+    /** Jobs of one queue that are to become dead letters. */
+    public record Dead(long logId, String queue, QueueSettings settings, List<JobRange> ranges) {}
+
+    public Queues(LogStateMachine index) {
+        this.index = index;
+    }
+
+    private <T> Optional<T> read(long logId, String name, BiFunction<LogState, JobQueue, T> reader) {
+        LogState log = index.byId.get(logId);
+        if (log == null) {
+            return Optional.empty();
+        }
+        synchronized (log) {
+            return Optional.ofNullable(log.queues().get(name)).map(queue -> reader.apply(log, queue));
+        }
+    }
+
+    /** Empty if the log or the queue does not exist, as are the results of the following methods. */
+    public Optional<QueueSettings> settings(long logId, String name) {
+        return read(logId, name, (_, queue) -> queue.settings());
+    }
+
+    /** Returns the lowest unfinished offset. */
+    public Optional<Long> offset(long logId, String name) {
+        return read(logId, name, (_, queue) -> queue.offset());
+    }
+
+    /** Takes time linear in the number of unfinished ranges. */
+    public Optional<QueueInfo> info(long logId, String name, long nowMs) {
+        return read(logId, name, (log, queue) -> {
+            long gaps = log.compaction()
+                    .removed()
+                    .within(queue.nextOffset(), log.endOffset())
+                    .offsets();
+            return queue.info(nowMs, log.endOffset() - queue.nextOffset() - gaps);
+        });
+    }
+
+    /** Returns the jobs that were delivered and are not finished, sorted by offset. */
+    public List<JobRange> unfinished(long logId, String name) {
+        return read(logId, name, (_, queue) -> queue.ranges()).orElse(List.of());
+    }
+
+    public Optional<Supply> supply(long logId, String name, long nowMs, long mostDue) {
+        return read(logId, name, (log, queue) -> {
+            long next = log.compaction().removed().skip(queue.nextOffset());
+            return new Supply(
+                    queue.settings(),
+                    queue.dueJobs(nowMs, mostDue),
+                    next,
+                    Math.clamp(log.stableOffset() - next, 0, queue.room()),
+                    queue.retryDueMs());
+        });
+    }
+
+    /** Returns whether a take with this request id still has jobs. */
+    public boolean hasRequest(long logId, String name, long requestId) {
+        return read(logId, name, (_, queue) -> queue.hasRequest(requestId)).orElse(false);
+    }
+
+    /** Returns up to {@code limit} ranges of each queue that has dead jobs. Does not look at the other logs. */
+    public List<Dead> dead(long nowMs, int limit) {
+        List<Dead> found = new ArrayList<>();
+        if (index.heapUsage().cursors().count() == 0) {
+            return found;
+        }
+        for (long logId : index.deadLetters.search(nowMs, index.rewinds(), LogState::deadLetterDueMs)) {
+            LogState log = index.byId.get(logId);
+            if (log != null) {
+                synchronized (log) {
+                    log.queues()
+                            .forEach((name, queue) ->
+                                    found.add(new Dead(logId, name, queue.settings(), queue.dead(nowMs, limit))));
+                }
+            }
+        }
+        found.removeIf(dead -> dead.ranges.isEmpty());
+        return found;
+    }
+}
