@@ -18,7 +18,8 @@ enum ComparisonRow {
     FIXED_RATE("p99 from the due time at", "ms"),
     END_TO_END("producer to consumer, mean", "ms"),
     READ("read back", "MB/s"),
-    TRANSACTIONS("transactions of 10 records", "commits/s"),
+    QUEUE("queue with 4 consumers, 1 KiB", "records/s"),
+TRANSACTIONS("transactions of 10 records", "commits/s"),
     PARTITIONS("1 KiB, saturated, 1,000 partitions", "records/s"),
     FAILOVER("kill -9 of the leader to the next acknowledgement", "s");
 

@@ -3,6 +3,8 @@ package io.walnut.chaos.compare;
 import com.google.common.io.Closer;
 import io.walnut.client.Appender;
 import io.walnut.client.AppenderOptions;
+import io.walnut.client.Job;
+import io.walnut.client.JobQueue;
 import io.walnut.client.LogAppend;
 import io.walnut.client.LogReader;
 import io.walnut.client.Record;
@@ -153,7 +155,18 @@ final class NativeDriver implements ClientDriver {
         };
     }
 
-    private Walnut connect() {
+    @Override
+public JobTaker jobTaker() {
+ JobQueue queue = connect().queue(topic, topic);
+ queue.create();
+ return () -> {
+  List<String> receipts = queue.take(500, Duration.ofMillis(10)).stream().map(Job::receipt).toList();
+  if (!receipts.isEmpty()) { queue.ack(receipts, List.of()); }
+  return receipts.size();
+ };
+}
+
+private Walnut connect() {
         Walnut walnut = Walnut.connect(endpoints);
         clients.register(walnut::close);
         return walnut;

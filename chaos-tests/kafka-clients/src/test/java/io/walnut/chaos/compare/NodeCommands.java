@@ -35,6 +35,7 @@ record NodeCommands(List<ProcessBuilder> nodes, String kafkaEndpoints, String na
             min.insync.replicas=2
             offsets.topic.num.partitions=3
             transaction.state.log.num.partitions=3
+            share.coordinator.state.topic.num.partitions=3
             group.initial.rebalance.delay.ms=0
             add.partitions.to.txn.retry.backoff.ms=1
             socket.send.buffer.bytes=-1

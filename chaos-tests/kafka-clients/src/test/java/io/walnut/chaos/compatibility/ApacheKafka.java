@@ -44,6 +44,9 @@ public final class ApacheKafka implements AutoCloseable {
                 transaction.state.log.num.partitions=1
                 transaction.state.log.replication.factor=1
                 transaction.state.log.min.isr=1
+                share.coordinator.state.topic.num.partitions=1
+                share.coordinator.state.topic.replication.factor=1
+                share.coordinator.state.topic.min.isr=1
                 """.formatted(port, ports.get(1), ports.get(2), login, USER, directory.resolve("kafka")) + more);
         ConsoleTools.run("kafka-storage.sh format --cluster-id=" + Uuid.randomUuid() + " --config " + settings
                 + " --add-scram SCRAM-SHA-512=[name=" + USER + ",password=" + PASSWORD + "]");
@@ -55,7 +58,7 @@ public final class ApacheKafka implements AutoCloseable {
         return "127.0.0.1:" + port;
     }
 
-    Map<String, String> credentials() {
+    public Map<String, String> credentials() {
         return Map.of(
                 "security.protocol",
                 "SASL_PLAINTEXT",

@@ -36,8 +36,7 @@ final class Observation {
             "clientHost",
             "logDir",
             "documentation",
-            "records",
-            "recordsSizeInBytes");
+            "records", "acquiredRecords", "currentLeader", "recordsSizeInBytes");
 
     /** Of these, only the sign counts. */
     private static final Set<String> AMOUNTS =

@@ -32,7 +32,24 @@ record ConfigSchemas(ConfigSchema topic, ConfigSchema broker, ConfigSchema group
         List<Definition> topic = topicKeys(config);
         List<Definition> group = List.of(
                 new Definition("consumer.session.timeout.ms", ConfigDef.Type.INT, "45000", Range.atLeast(1), false),
-                new Definition("consumer.heartbeat.interval.ms", ConfigDef.Type.INT, "5000", Range.atLeast(1), false));
+                new Definition("consumer.heartbeat.interval.ms", ConfigDef.Type.INT, "5000", Range.atLeast(1), false),
+                new Definition("share.session.timeout.ms", ConfigDef.Type.INT, "45000", Range.atLeast(1), false),
+                new Definition("share.heartbeat.interval.ms", ConfigDef.Type.INT, "5000", Range.atLeast(1), false),
+                new Definition(
+                        "share.record.lock.duration.ms", ConfigDef.Type.INT, "30000", Range.atLeast(1000), false),
+                new Definition("share.delivery.count.limit", ConfigDef.Type.INT, "5", Range.atLeast(2), false),
+                new Definition(
+                        "share.auto.offset.reset",
+                        ConfigDef.Type.STRING,
+                        "latest",
+                        (_, _) -> {},
+                        false), // GroupConfig checks it
+                new Definition(
+                        "share.isolation.level",
+                        ConfigDef.Type.STRING,
+                        "read_committed",
+                        ConfigDef.ValidString.in("read_committed"),
+                        false));
         return new ConfigSchemas(
                 new ConfigSchema("topic", topic),
                 new ConfigSchema("broker", brokerKeys(topic, config)),

@@ -1,5 +1,6 @@
 package io.walnut.node.kafka.admin;
 
+import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
 import io.walnut.node.service.TransactionOperations;
 import java.util.ArrayList;
@@ -41,7 +42,19 @@ public final class CoordinatorSettings {
             "group.consumer.max.heartbeat.interval.ms",
             "group.consumer.assignment.interval.ms",
             "group.consumer.max.size",
-            "group.consumer.migration.policy");
+            "group.consumer.migration.policy",
+            "group.share.session.timeout.ms",
+            "group.share.min.session.timeout.ms",
+            "group.share.max.session.timeout.ms",
+            "group.share.heartbeat.interval.ms",
+            "group.share.min.heartbeat.interval.ms",
+            "group.share.max.heartbeat.interval.ms",
+            "group.share.assignment.interval.ms",
+            "group.share.max.size",
+            "group.share.record.lock.duration.ms",
+            "group.share.min.record.lock.duration.ms",
+            "group.share.max.record.lock.duration.ms",
+            "group.share.delivery.count.limit");
 
     private final Map<String, String> values;
 
@@ -55,8 +68,9 @@ public final class CoordinatorSettings {
 
     static List<ConfigSchema.Definition> definitions() {
         List<ConfigSchema.Definition> keys = new ArrayList<>();
-        for (ConfigDef.ConfigKey key :
-                GroupCoordinatorConfig.CONFIG_DEF.configKeys().values()) {
+        for (ConfigDef.ConfigKey key : Iterables.concat(
+                GroupCoordinatorConfig.CONFIG_DEF.configKeys().values(),
+                ShareGroupConfig.CONFIG_DEF.configKeys().values())) {
             if (OF_GROUPS.contains(key.name)) {
                 keys.add(new ConfigSchema.Definition(
                         key.name,
@@ -89,6 +103,10 @@ public final class CoordinatorSettings {
         return Maps.filterKeys(values, OF_GROUPS::contains);
     }
 
+    public ShareGroupConfig ofShareGroups() {
+        return ShareGroupConfig.fromProps(ofGroups());
+    }
+
     /** Returns the settings that a single group inherits, by the names that they have there. */
     Map<String, String> groupDefaults() {
         return ofGroups().entrySet().stream()
@@ -99,7 +117,7 @@ public final class CoordinatorSettings {
     void check(Map<String, String> ofGroup) {
         try {
             GroupCoordinatorConfig config = GroupCoordinatorConfig.fromProps(ofGroups());
-            GroupConfig.validate(ofGroup, config, ShareGroupConfig.fromProps(Map.of()));
+            GroupConfig.validate(ofGroup, config, ofShareGroups());
             if (config.classicGroupMinSessionTimeoutMs() > config.classicGroupMaxSessionTimeoutMs()) {
                 throw new InvalidConfigurationException(
                         "group.min.session.timeout.ms must not exceed group.max.session.timeout.ms");

@@ -71,14 +71,18 @@ final class CursorCopy {
         this.movesPerEntry = Math.clamp(entryBytes / MAX_MOVE_BYTES, 1, 1_000);
     }
 
-    /** A group can have any name. If a cursor cannot, the other characters are replaced and a hash keeps the names apart. */
     static String cursorName(String group) {
-        if (LogName.problem(PREFIX + group).isEmpty()) {
-            return PREFIX + group;
+        return cursorName(PREFIX, group);
+    }
+
+    /** A group can have any name. If a cursor cannot, the other characters are replaced and a hash keeps the names apart. */
+    static String cursorName(String prefix, String group) {
+        if (LogName.problem(prefix + group).isEmpty()) {
+            return prefix + group;
         }
         String readable = group.substring(0, Math.min(group.length(), READABLE_CHARACTERS))
                 .replaceAll("[^A-Za-z0-9._-]", "_");
-        return PREFIX + readable + "-" + Hashing.farmHashFingerprint64().hashString(group, StandardCharsets.UTF_8);
+        return prefix + readable + "-" + Hashing.farmHashFingerprint64().hashString(group, StandardCharsets.UTF_8);
     }
 
     synchronized void committed(GroupRecord record) {

@@ -15,11 +15,9 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.internals.Plugin;
 import org.apache.kafka.common.message.TxnOffsetCommitRequestData;
 import org.apache.kafka.common.message.TxnOffsetCommitResponseData;
@@ -36,9 +34,6 @@ import org.apache.kafka.coordinator.group.GroupCoordinatorConfig;
 import org.apache.kafka.coordinator.group.GroupCoordinatorService;
 import org.apache.kafka.coordinator.group.metrics.GroupCoordinatorMetrics;
 import org.apache.kafka.coordinator.group.metrics.GroupCoordinatorRuntimeMetrics;
-import org.apache.kafka.coordinator.group.modern.share.ShareGroupConfig;
-import org.apache.kafka.server.share.persister.NoOpStatePersister;
-import org.apache.kafka.server.util.PartitionMetadataClient;
 import org.apache.kafka.server.util.timer.SystemTimer;
 import org.apache.kafka.server.util.timer.SystemTimerReaper;
 
@@ -82,7 +77,7 @@ final class EmbeddedCoordinator implements AutoCloseable {
         this.settings = new DynamicConfigs(service.catalog());
         this.startedWith = settings.ofCoordinators().ofGroups();
         this.config = configure(startedWith);
-        this.kafka = start(loader, writer, config, settings, metrics);
+        this.kafka = start(loader, writer, config, settings, new ShareState(service, topics, settings), metrics);
         this.images = new TopicImages(
                 topics, service.coordinators()::catalogVersion, heap, log.writerEpoch(), kafka::onMetadataUpdate);
     }
@@ -99,6 +94,7 @@ final class EmbeddedCoordinator implements AutoCloseable {
             GroupLogWriter writer,
             GroupCoordinatorConfig config,
             DynamicConfigs settings,
+            ShareState shares,
             Metrics metrics) {
         GroupCoordinator coordinator = new GroupCoordinatorService.Builder(0, config)
                 .withLoader(loader)
@@ -107,17 +103,18 @@ final class EmbeddedCoordinator implements AutoCloseable {
                 .withTimer(new SystemTimerReaper("group-coordinator-reaper", new SystemTimer("group-coordinator")))
                 .withCoordinatorRuntimeMetrics(new GroupCoordinatorRuntimeMetrics(metrics))
                 .withGroupCoordinatorMetrics(new GroupCoordinatorMetrics(new MetricsRegistry(), metrics))
-                .withGroupConfigManager(new GroupConfigManager(config, ShareGroupConfig.fromProps(Map.of())) {
-                    @Override
-                    public Optional<GroupConfig> groupConfig(String group) {
-                        return Optional.of(settings.ofGroup(group))
-                                .filter(changed -> !changed.isEmpty())
-                                .map(GroupConfig::new);
-                    }
-                })
+                .withGroupConfigManager(
+                        new GroupConfigManager(config, settings.ofCoordinators().ofShareGroups()) {
+                            @Override
+                            public Optional<GroupConfig> groupConfig(String group) {
+                                return Optional.of(settings.ofGroup(group))
+                                        .filter(changed -> !changed.isEmpty())
+                                        .map(GroupConfig::new);
+                            }
+                        })
                 .withAuthorizerPlugin(Optional.of(Plugin.wrapInstance(new RegexAuthorizer(), metrics, "authorizer")))
-                .withPersister(new NoOpStatePersister())
-                .withPartitionMetadataClient(new NoShareGroups())
+                .withPersister(shares)
+                .withPartitionMetadataClient(shares)
                 .build();
         coordinator.startup(() -> 1);
         return coordinator;
@@ -254,16 +251,5 @@ final class EmbeddedCoordinator implements AutoCloseable {
         lifetime.end("it has failed");
         kafka.shutdown();
         metrics.close();
-    }
-
-    private static final class NoShareGroups implements PartitionMetadataClient {
-        @Override
-        public Map<TopicPartition, CompletableFuture<OffsetResponse>> listLatestOffsets(
-                Set<TopicPartition> partitions) {
-            throw new UnsupportedOperationException("only share groups ask for the ends of partitions");
-        }
-
-        @Override
-        public void close() {}
     }
 }

@@ -160,7 +160,7 @@ final class GroupAdminApi {
     }
 
     /** Returns what the caller may do with a group that it may describe, as a bit set. */
-    private static int operations(CallContext call, String group) {
+    static int operations(CallContext call, String group) {
         return OPERATIONS.entrySet().stream()
                 .filter(each -> call.may(each.getValue(), GroupAccess.resource(group)))
                 .mapToInt(each -> 1 << each.getKey().code())
@@ -250,7 +250,7 @@ final class GroupAdminApi {
         }
     }
 
-    private static void audit(CallContext call, String group, Errors error) {
+    static void audit(CallContext call, String group, Errors error) {
         Code failure = switch (error) {
             case NONE -> null;
             case NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE, UNKNOWN_SERVER_ERROR -> Code.OUTCOME_UNKNOWN;

@@ -12,6 +12,7 @@ import org.apache.kafka.coordinator.group.generated.GroupMetadataKey;
 import org.apache.kafka.coordinator.group.generated.GroupMetadataValue;
 import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
 import org.apache.kafka.coordinator.group.generated.OffsetCommitValue;
+import org.apache.kafka.coordinator.group.generated.ShareGroupMetadataKey;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -109,6 +110,7 @@ final class GroupHeap {
             case OffsetCommitKey key -> key.group();
             case GroupMetadataKey key -> key.group();
             case ConsumerGroupMetadataKey key -> key.groupId();
+            case ShareGroupMetadataKey key -> key.groupId();
             default -> null;
         };
         if (group != null && addedKeys != 0) {

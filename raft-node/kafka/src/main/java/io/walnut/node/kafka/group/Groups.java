@@ -130,6 +130,8 @@ public final class Groups implements AutoCloseable {
         new OffsetApi(this, access, topics, service.catalog()).addTo(apis);
         new TransactionalOffsetApi(this, access, service.transactions(), guard).addTo(apis);
         new GroupAdminApi(this, access, service.catalog()).addTo(apis);
+        new ShareGroupApi(this, access, service.catalog()).addTo(apis);
+        new ShareFetchApi(service, topics, access).addTo(apis);
         service.groups().include(new ManagedGroups(this, access, topics, service.catalog()));
     }
 

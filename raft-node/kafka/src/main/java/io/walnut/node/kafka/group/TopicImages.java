@@ -27,6 +27,9 @@ import org.apache.kafka.coordinator.group.generated.ConsumerGroupMemberMetadataK
 import org.apache.kafka.coordinator.group.generated.ConsumerGroupMemberMetadataValue;
 import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
 import org.apache.kafka.coordinator.group.generated.OffsetCommitValue;
+import org.apache.kafka.coordinator.group.generated.ShareGroupMemberMetadataKey;
+import org.apache.kafka.coordinator.group.generated.ShareGroupMemberMetadataValue;
+import org.apache.kafka.coordinator.group.generated.ShareGroupStatePartitionMetadataValue;
 import org.apache.kafka.image.MetadataDelta;
 import org.apache.kafka.image.MetadataImage;
 import org.apache.kafka.image.MetadataProvenance;
@@ -49,6 +52,7 @@ final class TopicImages {
     private final BiConsumer<MetadataDelta, MetadataImage> coordinator;
 
     private final Map<ApiMessage, ConsumerGroupMemberMetadataValue> members = new ConcurrentHashMap<>();
+    private final Map<ApiMessage, List<String>> shareMembers = new ConcurrentHashMap<>();
     private final Map<Uuid, String> withOffsets = new ConcurrentHashMap<>();
     private final AtomicBoolean usageChanged = new AtomicBoolean(true);
 
@@ -83,6 +87,14 @@ final class TopicImages {
             usageChanged.set(true);
         } else if (record.key() instanceof ConsumerGroupMemberMetadataKey) {
             members.remove(record.key());
+        } else if (record.value() instanceof ShareGroupMemberMetadataValue member) {
+            shareMembers.put(record.key(), member.subscribedTopicNames());
+            usageChanged.set(true);
+        } else if (record.key() instanceof ShareGroupMemberMetadataKey) {
+            shareMembers.remove(record.key());
+        } else if (record.value() instanceof ShareGroupStatePartitionMetadataValue state) {
+            state.initializedTopics().forEach(topic -> withOffsets.put(topic.topicId(), topic.topicName()));
+            usageChanged.set(true);
         }
     }
 
@@ -120,6 +132,7 @@ final class TopicImages {
     private Set<String> usedTopics() {
         Set<String> names = new HashSet<>(image.topicsByName().keySet());
         names.addAll(withOffsets.values());
+        shareMembers.values().forEach(names::addAll);
         Set<String> regexes = new HashSet<>();
         for (var member : members.values()) {
             names.addAll(member.subscribedTopicNames());

@@ -22,6 +22,7 @@ import org.apache.kafka.common.requests.ApiVersionsResponse;
 import org.apache.kafka.common.requests.RequestHeader;
 import org.apache.kafka.server.common.GroupVersion;
 import org.apache.kafka.server.common.MetadataVersion;
+import org.apache.kafka.server.common.ShareVersion;
 import org.apache.kafka.server.common.TransactionVersion;
 
 /** The requests that the port supports, with their versions and handlers. It must not change once the port is open. */
@@ -113,6 +114,9 @@ public final class Apis {
         addFeature(data, MetadataVersion.FEATURE_NAME, release, release); // tools show it as the version of Kafka
         addFeature(data, GroupVersion.FEATURE_NAME, 1, 1);
         addFeature(data, TransactionVersion.FEATURE_NAME, 2, state >= StateVersion.EPOCH_PER_TRANSACTION ? 2 : 1);
+        if (state >= StateVersion.QUEUES) {
+            addFeature(data, ShareVersion.FEATURE_NAME, 1, 1);
+        }
         return new ApiVersionsResponse(data);
     }
 

@@ -15,6 +15,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.linesOf;
 
+import io.walnut.client.Job;
+import io.walnut.client.JobQueue;
+import io.walnut.client.LogAppend;
+import io.walnut.client.QueueSettings;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
 import io.walnut.node.kafka.RawConnection;
 import io.walnut.node.kafka.group.GroupRequests.RawProducer;
 import io.walnut.node.net.FreePorts;
@@ -26,6 +33,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
 import org.apache.kafka.clients.admin.Admin;
@@ -34,27 +42,42 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.SubscriptionPattern;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.TopicAuthorizationException;
+import org.apache.kafka.common.message.AlterShareGroupOffsetsRequestData;
 import org.apache.kafka.common.message.ConsumerGroupDescribeRequestData;
 import org.apache.kafka.common.message.DeleteGroupsRequestData;
+import org.apache.kafka.common.message.DeleteShareGroupOffsetsRequestData;
 import org.apache.kafka.common.message.DescribeGroupsRequestData;
+import org.apache.kafka.common.message.DescribeShareGroupOffsetsRequestData;
 import org.apache.kafka.common.message.DescribeTransactionsRequestData;
 import org.apache.kafka.common.message.FindCoordinatorRequestData;
 import org.apache.kafka.common.message.HeartbeatRequestData;
 import org.apache.kafka.common.message.LeaveGroupRequestData.MemberIdentity;
 import org.apache.kafka.common.message.OffsetDeleteRequestData;
+import org.apache.kafka.common.message.ShareAcknowledgeRequestData;
+import org.apache.kafka.common.message.ShareFetchRequestData;
+import org.apache.kafka.common.message.ShareGroupDescribeRequestData;
+import org.apache.kafka.common.message.ShareGroupHeartbeatRequestData;
 import org.apache.kafka.common.message.SyncGroupRequestData;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.AbstractRequest;
+import org.apache.kafka.common.requests.AlterShareGroupOffsetsRequest;
 import org.apache.kafka.common.requests.ConsumerGroupDescribeRequest;
 import org.apache.kafka.common.requests.DeleteGroupsRequest;
+import org.apache.kafka.common.requests.DeleteShareGroupOffsetsRequest;
 import org.apache.kafka.common.requests.DescribeGroupsRequest;
+import org.apache.kafka.common.requests.DescribeShareGroupOffsetsRequest;
 import org.apache.kafka.common.requests.DescribeTransactionsRequest;
 import org.apache.kafka.common.requests.FindCoordinatorRequest;
 import org.apache.kafka.common.requests.HeartbeatRequest;
 import org.apache.kafka.common.requests.LeaveGroupRequest;
 import org.apache.kafka.common.requests.OffsetDeleteRequest;
+import org.apache.kafka.common.requests.ShareAcknowledgeRequest;
+import org.apache.kafka.common.requests.ShareFetchRequest;
+import org.apache.kafka.common.requests.ShareGroupDescribeRequest;
+import org.apache.kafka.common.requests.ShareGroupHeartbeatRequest;
 import org.apache.kafka.common.requests.SyncGroupRequest;
 import org.apache.kafka.common.serialization.StringDeserializer;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -120,6 +143,30 @@ class GroupPermissionsTest {
                             .build((short) 2),
                     new OffsetDeleteRequest.Builder(new OffsetDeleteRequestData().setGroupId("watched"))
                             .build((short) 0),
+                    new ShareGroupHeartbeatRequest.Builder(new ShareGroupHeartbeatRequestData().setGroupId("watched"))
+                            .build(),
+                    new ShareGroupDescribeRequest.Builder(new ShareGroupDescribeRequestData().setGroupIds(other))
+                            .build(),
+                    new ShareFetchRequest.Builder(new ShareFetchRequestData()
+                                    .setGroupId("watched")
+                                    .setMemberId("m"))
+                            .build(),
+                    new ShareAcknowledgeRequest.Builder(new ShareAcknowledgeRequestData()
+                                    .setGroupId("watched")
+                                    .setMemberId("m"))
+                            .build(),
+                    new DescribeShareGroupOffsetsRequest.Builder(new DescribeShareGroupOffsetsRequestData()
+                                    .setGroups(List.of(
+                                            new DescribeShareGroupOffsetsRequestData
+                                                            .DescribeShareGroupOffsetsRequestGroup()
+                                                    .setGroupId("other"))))
+                            .build(),
+                    new AlterShareGroupOffsetsRequest.Builder(
+                                    new AlterShareGroupOffsetsRequestData().setGroupId("watched"))
+                            .build(),
+                    new DeleteShareGroupOffsetsRequest.Builder(
+                                    new DeleteShareGroupOffsetsRequestData().setGroupId("watched"))
+                            .build(),
                     producer.addOffsets("watched"),
                     producer.commitOffset("watched", ORDERS, 2))) {
                 expect(connection, request, Errors.GROUP_AUTHORIZATION_FAILED);
@@ -136,6 +183,12 @@ class GroupPermissionsTest {
             expect(connection, producer.commitOffset("app/topics", ORDERS, 2), Errors.NONE);
             for (AbstractRequest request : List.of(
                     GroupRequests.subscribeRequest("app/topics", "secret"),
+                    new ShareGroupHeartbeatRequest.Builder(new ShareGroupHeartbeatRequestData()
+                                    .setGroupId("app/share")
+                                    .setMemberId("m")
+                                    .setSubscribedTopicNames(List.of("secret")))
+                            .build(),
+                    shareFetch("secret"),
                     commitRequest("app/topics", "secret", 1, ""),
                     commitRequest("app/topics", "missing", 1, ""),
                     fetchRequest("app/topics", SECRET, false),
@@ -149,6 +202,43 @@ class GroupPermissionsTest {
                         .all()))
                 .isInstanceOf(TopicAuthorizationException.class);
         assertThat(offsets(root, "app/topics")).isEqualTo(Map.of(ORDERS, 2L, SECRET, 1L));
+    }
+
+    private static AbstractRequest shareFetch(String topic) {
+        var wanted = new ShareFetchRequestData.FetchTopic()
+                .setTopicId(Objects.requireNonNull(
+                                get(root.describeTopics(List.of(topic)).allTopicNames())
+                                        .get(topic))
+                        .topicId());
+        wanted.partitions().add(new ShareFetchRequestData.FetchPartition());
+        var request = new ShareFetchRequestData()
+                .setGroupId("app/share")
+                .setMemberId("m")
+                .setMaxRecords(1);
+        request.topics().add(wanted);
+        return new ShareFetchRequest.Builder(request).build();
+    }
+
+    @Test
+    void aQueueNeedsPermissionsOnItsShareGroupItsDeadLettersAndItsResults() throws Exception {
+        try (Walnut admin = cluster.client(cluster.issue("admin:root")).build();
+                Walnut client = cluster.client(cluster.issue("client:app")).build()) {
+            admin.queue("orders", "share/watched").create();
+            JobQueue theirs = client.queue("orders", "share/watched");
+            JobQueue own = client.queue("orders", "own");
+            admin.queue("orders", "own").create();
+            admin.append("orders/0", Record.of(new byte[1]));
+            Job job = own.take(1, Duration.ZERO).getFirst();
+            for (ThrowingCallable call : List.<ThrowingCallable>of(
+                    () -> theirs.take(1, Duration.ZERO),
+                    theirs::delete,
+                    () -> client.removeCursor("orders/0", "share/watched"),
+                    () -> own.create(QueueSettings.DEFAULTS.withDeadLetterLog("secret")),
+                    () -> own.ack(job, LogAppend.to("secret/0", Record.of(new byte[1]))))) {
+                assertThatThrownBy(call).isInstanceOf(WalnutException.PermissionDenied.class);
+            }
+            own.ack(job);
+        }
     }
 
     @Test

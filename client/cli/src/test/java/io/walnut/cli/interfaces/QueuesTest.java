@@ -1,0 +1,359 @@
+package io.walnut.cli.interfaces;
+
+import static io.walnut.testing.Await.await;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.tuple;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.google.common.base.Preconditions;
+import com.google.common.collect.ImmutableList;
+import io.walnut.cli.output.ExitCode;
+import io.walnut.client.DeadLetter;
+import io.walnut.client.Header;
+import io.walnut.client.Job;
+import io.walnut.client.JobQueue;
+import io.walnut.client.LogAppend;
+import io.walnut.client.LogReader;
+import io.walnut.client.LogSettings;
+import io.walnut.client.QueueConsumer;
+import io.walnut.client.QueueSettings;
+import io.walnut.client.Record;
+import io.walnut.client.StoredRecord;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.testing.Prerequisites;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.apache.kafka.clients.admin.NewPartitions;
+import org.apache.kafka.clients.consumer.AcknowledgeType;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.common.serialization.StringDeserializer;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Queues through each interface, against three nodes in this process. */
+@Tag("full")
+class QueuesTest {
+    private static final Duration PATIENCE = Duration.ofSeconds(20);
+    private static AllPorts ports;
+    private static Walnut walnut;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        ports = new AllPorts(directory, 3);
+        walnut = ports.java;
+    }
+
+    @AfterAll
+    static void stop() {
+        ports.close();
+    }
+
+    private static JobQueue queueOf(String log, QueueSettings settings, String... values) {
+        walnut.createLog(log);
+        Stream.of(values).forEach(value -> walnut.append(log, Record.of(value.getBytes(UTF_8))));
+        JobQueue queue = walnut.queue(log, log);
+        queue.create(settings);
+        return queue;
+    }
+
+    private static List<StoredRecord> records(String log) {
+        try (LogReader reader = walnut.read(log, 0)) {
+            return ImmutableList.copyOf(reader);
+        }
+    }
+
+    private static List<String> values(String log) {
+        return records(log).stream()
+                .map(record -> new String(record.value(), UTF_8))
+                .toList();
+    }
+
+    private static List<String> receipts(List<Job> jobs) {
+        return jobs.stream().map(Job::receipt).toList();
+    }
+
+    private static int follower() {
+        return ports.members.leader() % 3 + 1;
+    }
+
+    @Test
+    void theCommandsAndTheConsumerOfTheGuideWork(@TempDir Path directory) throws Exception {
+        List<String> blocks = Pattern.compile("(?s)```sh\n(.*?)```")
+                .matcher(Files.readString(Path.of("../../docs/develop/queues.md")))
+                .results()
+                .map(block -> block.group(1))
+                .toList();
+        List<String> printed = blocks.getFirst()
+                .lines()
+                .map(line -> ports.cli(
+                        line.startsWith("echo hello | ") ? "hello\n" : "", line.substring(line.indexOf("walnut ") + 7)))
+                .toList();
+        assertThat(printed.getLast()).isEqualTo("HELLO\n");
+
+        if (Stream.of("curl", "jq").anyMatch(tool -> !Files.isExecutable(Path.of("/usr/bin", tool)))) {
+            Prerequisites.missing("curl or jq is not installed");
+        }
+        assertThat(blocks.getLast().lines()).hasSize(10);
+        Process consumer = new ProcessBuilder(
+                        "sh",
+                        "-c",
+                        blocks.getLast()
+                                .replace("localhost:7425", "127.0.0.1:" + ports.members.port(follower(), "rest")))
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("output").toFile())
+                .start();
+        try {
+            for (String word : List.of("a 'b' \"c\" $(d) \\n", "@second")) {
+                walnut.append("words", Record.of(word.getBytes(UTF_8)));
+                await(() -> values("shouts").contains(word.toUpperCase(Locale.ROOT)));
+            }
+            assertThat(values("shouts")).hasSize(3);
+            assertThat(walnut.queue("words", "shout").describe().depth()).isZero();
+        } finally {
+            List<ProcessHandle> children = consumer.descendants().toList();
+            consumer.destroyForcibly();
+            children.forEach(ProcessHandle::destroyForcibly);
+        }
+    }
+
+    @Test
+    void aJobThatKeepsFailingBecomesADeadLetterAndCanBeReplayed() throws Exception {
+        JobQueue queue =
+                queueOf("failing", QueueSettings.DEFAULTS.withMaxAttempts(2).withBackoff(Duration.ZERO));
+        walnut.append(
+                "failing",
+                Record.of("k".getBytes(UTF_8), "v".getBytes(UTF_8)).withHeaders(Header.of("h", new byte[] {1})));
+        queue.release(receipts(queue.take(1, PATIENCE)), "first");
+        Job last = queue.take(1, PATIENCE, Duration.ofMillis(1)).getFirst();
+        assertThat(List.of(last.attempt(), last.lastError(), last.suspect())).containsExactly(2, "first", false);
+        await(() -> queue.describe().depth() == 0);
+
+        StoredRecord letter = records("failing.dead-letters").getFirst();
+        assertThat(DeadLetter.of(letter))
+                .isEqualTo(new DeadLetter("failing", 0, "failing", 2, "the lock has expired", true));
+        assertThatThrownBy(() -> queue.ack(last)).isInstanceOf(WalnutException.LockLost.class);
+        assertThat(ports.cli("group describe failing").toString())
+                .contains("\"kind\":\"queue\"", "\"redeliveries\":1", "\"dead_letters\":1");
+        await(() -> ports.console("groups?contains=failing")
+                        .at("/groups/0/queue/dead_letters")
+                        .asInt()
+                == 1);
+        assertThat(ports.members.metric(
+                        ports.members.leader(), "walnut_queue_dead_letters_total{cursor=\"failing\",log=\"failing\"}"))
+                .hasValue(1);
+
+        ports.cli("group replay failing failing.dead-letters");
+        Record again = queue.take(1, PATIENCE).getFirst().record().record();
+        assertThat(again.key().orElseThrow()).asString().isEqualTo("k");
+        assertThat(again.headers()).extracting(Header::name).containsExactly("h");
+    }
+
+    @Test
+    void jobsStayWhileTheirDeadLettersHaveNoPlace() throws Exception {
+        JobQueue queue = queueOf("homeless", QueueSettings.DEFAULTS, "x".repeat(5000));
+        walnut.delete("homeless.dead-letters");
+        queue.reject(receipts(queue.take(1, PATIENCE)), "bad");
+        Thread.sleep(1500);
+        assertThat(queue.describe().deadPending()).isOne();
+
+        walnut.createLog("small", LogSettings.KEEP_ALL.withMaxRecordBytes(1000));
+        queue.create(QueueSettings.DEFAULTS.withDeadLetterLog("small"));
+        await(() -> queue.describe().depth() == 0);
+        assertThat(DeadLetter.of(records("small").getFirst()))
+                .isEqualTo(new DeadLetter("homeless", 0, "homeless", 1, "bad", false));
+    }
+
+    @Test
+    void aConsumerExtendsItsLocksAndStoresEachResultOnceThroughAChangeOfLeader() throws Exception {
+        JobQueue queue = queueOf(
+                "slow",
+                QueueSettings.DEFAULTS.withLock(Duration.ofSeconds(3)).withBackoff(Duration.ZERO),
+                "slow",
+                "flaky",
+                "bad");
+        walnut.createLog("slow-results");
+        var finish = new CountDownLatch(1);
+        QueueConsumer.Handler handler = job -> {
+            switch (new String(job.value(), UTF_8)) {
+                case "slow" -> finish.await();
+                case "bad" -> throw new QueueConsumer.RejectedJobException("never");
+                default -> Preconditions.checkState(job.attempt() > 1);
+            }
+            return List.of(LogAppend.to("slow-results", Record.of(job.value())));
+        };
+        try (var _ = queue.consumer(handler).concurrency(3).start()) {
+            await(() -> queue.describe().depth() == 1);
+            ports.cli("", "cluster transfer-leader n" + follower());
+            assertThat(queue.take(1, Duration.ofSeconds(4))).isEmpty();
+            finish.countDown();
+        }
+        assertThat(values("slow-results")).containsExactly("flaky", "slow");
+        assertThat(values("slow.dead-letters")).containsExactly("bad");
+        assertThat(queue.describe().redeliveries()).isOne();
+    }
+
+    @Test
+    void aSuspectJobRunsAlone() throws Exception {
+        JobQueue queue = queueOf("suspect", QueueSettings.DEFAULTS.withMaxAttempts(2), "a", "b", "c");
+        assertThat(queue.take(3, PATIENCE, Duration.ofMillis(1))).hasSize(3);
+        var running = new AtomicInteger();
+        var most = new AtomicInteger();
+        QueueConsumer.Handler handler = _ -> {
+            most.accumulateAndGet(running.incrementAndGet(), Math::max);
+            Thread.sleep(200);
+            running.decrementAndGet();
+            return List.of();
+        };
+        try (var _ = queue.consumer(handler).concurrency(3).start()) {
+            await(() -> queue.describe().depth() == 0);
+        }
+        assertThat(most).hasValue(1);
+    }
+
+    @Test
+    void waitingConsumersWriteNothingAndOneOfThemGetsTheNextJob() throws Exception {
+        JobQueue queue = queueOf("idle", QueueSettings.DEFAULTS);
+        int port = ports.members.port(follower(), "rest");
+        var poll = HttpRequest.newBuilder(
+                        URI.create("http://127.0.0.1:" + port + "/v1/jobs/idle?queue=idle&wait_ms=4000"))
+                .POST(HttpRequest.BodyPublishers.noBody())
+                .build();
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            // More than a follower may pass on to the leader at once.
+            var answers = Stream.generate(() -> http.sendAsync(poll, HttpResponse.BodyHandlers.ofString()))
+                    .limit(40)
+                    .toList();
+            long before = walnut.status().commitIndex();
+            assertThat(queue.take(1, Duration.ofSeconds(1))).isEmpty();
+            assertThat(walnut.status().commitIndex() - before)
+                    .as("entries, some of which other tests have caused")
+                    .isLessThan(5);
+            ports.rest("POST", "records/idle", "job");
+            assertThat(answers.stream().map(answer -> answer.join().body()))
+                    .filteredOn(body -> !body.equals("{\"jobs\":[]}\n"))
+                    .singleElement()
+                    .asString()
+                    .contains("\"value\":\"job\"");
+        }
+    }
+
+    @Test
+    void jobsThatDoNotFitKeepTheirAttempt() {
+        String large = "x".repeat(700_000);
+        JobQueue queue = queueOf("large", QueueSettings.DEFAULTS.withMaxAttempts(1), large, large, large);
+        for (int i = 0; i < 3; i++) {
+            assertThat(queue.take(10, PATIENCE)).extracting(Job::attempt).containsExactly(1);
+        }
+    }
+
+    @Test
+    void aDelayHoldsRecordsBack() {
+        JobQueue queue = queueOf("later", QueueSettings.DEFAULTS.withDelay(Duration.ofSeconds(2)), "x");
+        StoredRecord record = queue.take(1, PATIENCE).getFirst().record();
+        assertThat(Instant.now()).isAfterOrEqualTo(record.timestamp().plusMillis(1990));
+    }
+
+    @Test
+    void aQueueOfATopicCoversNewPartitionsAndIsMovedOnlyWhileNothingIsLocked() throws Exception {
+        ports.cli("log create topic --partitions 2");
+        JobQueue queue = walnut.queue("topic", "of-topic");
+        assertThatThrownBy(() -> queue.take(1, Duration.ZERO))
+                .isInstanceOf(WalnutException.QueueNotFound.class)
+                .hasMessageContaining("walnut queue create");
+        ports.rest("PUT", "queues/topic?queue=of-topic&max_attempts=9", "");
+        ports.kafka
+                .createPartitions(Map.of("topic", NewPartitions.increaseTo(3)))
+                .all()
+                .get();
+        walnut.append("topic/2", Record.of(new byte[1]));
+
+        JsonNode job = AllPorts.JSON.readTree(ports.cli("", "queue take topic of-topic"));
+        assertThat(job.get("log").asText()).isEqualTo("topic/2");
+        assertThat(ports.run("", "group seek of-topic end").err()).contains("locked jobs");
+        assertThat(ports.run("", "queue rm topic of-topic").err()).contains("locked jobs");
+        assertThat(ports.run("", "cursor set topic/2 of-topic 1").err()).contains("is a queue");
+        ports.cli("", "queue ack topic of-topic " + job.get("receipt").asText());
+        assertThat(ports.run(
+                                "",
+                                "queue ack topic of-topic " + job.get("receipt").asText())
+                        .code())
+                .isEqualTo(ExitCode.CONFLICT);
+
+        ports.cli("group seek of-topic start");
+        assertThat(ports.rest("queues/topic?queue=of-topic").toString()).contains("\"depth\":1", "\"max_attempts\":9");
+        ports.rest("DELETE", "queues/topic?queue=of-topic", "");
+        assertThat(ports.rest("queues/topic?queue=of-topic").get("code").asText())
+                .isEqualTo("queue_not_found");
+    }
+
+    @Test
+    void workJudgesByTheExitCodeAndKeepsTheRecordOutOfTheCommandLine(@TempDir Path directory) throws Exception {
+        queueOf("work", QueueSettings.DEFAULTS.withMaxAttempts(2).withBackoff(Duration.ZERO), "0", "65", "1", "sleep");
+        walnut.createLog("work-results");
+        Path script = Files.writeString(
+                directory.resolve("script"),
+                "code=$(cat); [ $code = sleep ] && sleep 60; echo $WALNUT_JOB_OFFSET $WALNUT_JOB_ATTEMPT $*; exit $code");
+        assertThat(ports.run("", "queue work work work -- no-such-program").err())
+                .contains("not an executable file");
+        ports.cli(
+                "",
+                "queue work work work --until-empty --time-limit 2s --concurrency 4 --result-log work-results -- sh "
+                        + script + " @" + script);
+        assertThat(values("work-results")).containsExactly("0 1 @" + script + "\n");
+        assertThat(records("work.dead-letters").stream().map(DeadLetter::of))
+                .extracting(DeadLetter::attempts, DeadLetter::error)
+                .containsExactlyInAnyOrder(
+                        tuple(1, "the command has exited with 65"),
+                        tuple(2, "java.io.IOException: the command has exited with 1"),
+                        tuple(2, "the job has exceeded its time limit of 2000 ms"));
+    }
+
+    @Test
+    void aShareGroupIsAQueue() throws Exception {
+        walnut.createLog("shared");
+        walnut.queue("shared", "share/group").create();
+        ports.rest("POST", "records/shared", "job");
+        Map<String, Object> settings = Map.of(
+                "bootstrap.servers",
+                ports.members.addresses("kafka"),
+                "group.id",
+                "group",
+                "share.acknowledgement.mode",
+                "explicit");
+        try (var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+            consumer.subscribe(List.of("shared"));
+            consumer.acknowledge(
+                    consumer.poll(PATIENCE.multipliedBy(2)).iterator().next(), AcknowledgeType.REJECT);
+            assertThat(consumer.commitSync().values()).containsExactly(Optional.empty());
+            await(() -> values("shared.dead-letters").equals(List.of("job")));
+
+            ports.cli("", "cluster transfer-leader n" + follower());
+            ports.rest("POST", "records/shared", "at the next leader");
+            assertThat(consumer.poll(PATIENCE.multipliedBy(2)))
+                    .extracting(ConsumerRecord::value)
+                    .containsExactly("at the next leader");
+        }
+        await(() -> walnut.queue("shared", "share/group").describe().retrying() == 1);
+    }
+}

@@ -1,0 +1,225 @@
+package io.walnut.node.kafka.group;
+
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeMap;
+import com.google.common.collect.TreeRangeMap;
+import io.walnut.node.kafka.wire.ConnectionAttachment;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.Delivery;
+import io.walnut.node.service.JobOperations;
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.ServiceException;
+import io.walnut.wal.logs.JobRange;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.command.Settlement;
+import io.walnut.wal.logs.command.Settlement.Outcome;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.protocol.Errors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The partitions of one member of a share group, and the receipts of the jobs that it holds. Kafka's acknowledgements name only offsets, so
+ * the receipts stay here. A session ends with its connection, which releases its jobs. For one thread at a time.
+ */
+final class ShareSession implements ConnectionAttachment.Attached {
+    private static final Logger LOG = LoggerFactory.getLogger(ShareSession.class);
+    private static final int MAX_MEMBER_LENGTH = 36;
+    private static final int MAX_PARTITIONS = 10_000;
+
+    /** By Kafka's number for the type of an acknowledgement. The first one says that the offset has no record. */
+    private static final List<Outcome> OUTCOMES =
+            List.of(Outcome.ACK, Outcome.ACK, Outcome.RELEASE, Outcome.REJECT, Outcome.EXTEND);
+
+    record Partition(Uuid topicId, int index) {}
+
+    /** An acknowledgement of the offsets from {@code first} to {@code last}, with one type for all or one for each. */
+    record Acknowledgement(long first, long last, List<Byte> types) {}
+
+    private record Lock(long logId, long receipt, long endNanos) {}
+
+    final String group;
+    final String member;
+    final String queue;
+    final Set<Partition> partitions = new LinkedHashSet<>();
+
+    /** The epoch that the next request must have. */
+    int epoch;
+
+    private final NodeService service;
+    private final CallContext call;
+    private final Map<Partition, RangeMap<Long, Lock>> held = new HashMap<>();
+
+    ShareSession(NodeService service, CallContext call, String group, String member) {
+        this.service = service;
+        this.call = call;
+        this.group = group;
+        this.member = member;
+        this.queue = ShareSettings.queueName(group);
+    }
+
+    static void checkMember(@Nullable String member) {
+        if (member == null || member.isEmpty() || member.length() > MAX_MEMBER_LENGTH) {
+            throw Errors.INVALID_REQUEST.exception("expected a member id of 1 to " + MAX_MEMBER_LENGTH + " characters");
+        }
+    }
+
+    void add(Partition partition) {
+        if (partitions.size() == MAX_PARTITIONS && !partitions.contains(partition)) {
+            throw Errors.SHARE_SESSION_LIMIT_REACHED.exception(
+                    "a member of a share group can have at most " + MAX_PARTITIONS + " partitions; add members");
+        }
+        partitions.add(partition);
+    }
+
+    void hold(Partition partition, Delivery delivery) {
+        for (JobRange range : delivery.ranges()) {
+            held.computeIfAbsent(partition, _ -> TreeRangeMap.create())
+                    .put(
+                            Range.closedOpen(range.from(), range.to()),
+                            new Lock(delivery.log().id(), range.receipt(), endNanos(delivery.lockMs())));
+        }
+    }
+
+    private long endNanos(long lockMs) {
+        return service.environment().nanoTime() + TimeUnit.MILLISECONDS.toNanos(lockMs);
+    }
+
+    /** As in Kafka, a record cannot be acknowledged after its lock has expired. This also bounds the memory of a session. */
+    void forgetExpired() {
+        long nowNanos = service.environment().nanoTime();
+        held.values().forEach(locks -> locks.asMapOfRanges().values().removeIf(lock -> nowNanos - lock.endNanos > 0));
+        held.values().removeIf(locks -> locks.asMapOfRanges().isEmpty());
+    }
+
+    /** Proposes the acknowledgements of one partition, all or none. Throws one of Kafka's exceptions if they are wrong. */
+    JobOperations.Proposal acknowledge(
+            Partition partition, LogInfo log, List<Acknowledgement> batches, boolean mayRenew, long lockMs)
+            throws ServiceException {
+        check(batches, mayRenew);
+        RangeMap<Long, Lock> locks = held.computeIfAbsent(partition, _ -> TreeRangeMap.create());
+        long start =
+                service.queues().offset(log, queue); // Kafka ignores what a consumer says about the records before it
+        locks.remove(Range.lessThan(start));
+        List<Settlement> settlements = new ArrayList<>();
+        for (Acknowledgement batch : batches) {
+            List<Byte> types = batch.types;
+            for (int from = 0, to = 1; from < types.size(); from = to++) {
+                while (to < types.size() && types.get(to).equals(types.get(from))) {
+                    to++;
+                }
+                addSettlements(
+                        locks,
+                        Range.closedOpen(
+                                Math.max(start, batch.first + from),
+                                Math.max(start, to == types.size() ? batch.last + 1 : batch.first + to)),
+                        types.get(from),
+                        settlements);
+            }
+        }
+        if (settlements.isEmpty()) {
+            return () -> {};
+        }
+        JobOperations.Proposal proposal = service.jobs().propose(call, settlements);
+        for (Settlement each : settlements) {
+            Range<Long> offsets = Range.closedOpen(each.from(), each.to());
+            if (each.outcome() == Outcome.EXTEND) {
+                locks.put(offsets, new Lock(each.logId(), each.receipt(), endNanos(lockMs)));
+            } else {
+                locks.remove(offsets);
+            }
+        }
+        return proposal;
+    }
+
+    private static void check(List<Acknowledgement> batches, boolean mayRenew) {
+        long end = 0;
+        for (Acknowledgement batch : batches) {
+            int types = batch.types.size();
+            if (batch.first < end
+                    || batch.last < batch.first
+                    || batch.last == Long.MAX_VALUE
+                    || (types != 1 && types != batch.last - batch.first + 1)
+                    || batch.types.stream()
+                            .anyMatch(type -> type < 0
+                                    || type >= OUTCOMES.size()
+                                    || (OUTCOMES.get(type) == Outcome.EXTEND && !mayRenew))) {
+                throw Errors.INVALID_REQUEST.exception(
+                        "the acknowledgement of the offsets " + batch.first + " to " + batch.last
+                                + " is malformed; expected ascending offsets, with one known type for all or for each");
+            }
+            end = batch.last + 1;
+        }
+    }
+
+    private void addSettlements(
+            RangeMap<Long, Lock> locks, Range<Long> offsets, byte type, List<Settlement> settlements) {
+        long missing = offsets.upperEndpoint() - offsets.lowerEndpoint();
+        for (Map.Entry<Range<Long>, Lock> part :
+                locks.subRangeMap(offsets).asMapOfRanges().entrySet()) {
+            settlements.add(settlement(
+                    part,
+                    OUTCOMES.get(type),
+                    OUTCOMES.get(type) == Outcome.REJECT
+                            ? "the consumer has rejected it"
+                            : "the consumer has released it"));
+            missing -= settlements.getLast().to() - settlements.getLast().from();
+        }
+        if (missing > 0) {
+            throw Errors.INVALID_RECORD_STATE.exception(
+                    "this member does not hold all records from offset " + offsets.lowerEndpoint() + " to "
+                            + (offsets.upperEndpoint() - 1) + "; their lock may have expired");
+        }
+    }
+
+    /** Kafka has no back-off. */
+    private Settlement settlement(Map.Entry<Range<Long>, Lock> jobs, Outcome outcome, String error) {
+        boolean failed = outcome == Outcome.RELEASE || outcome == Outcome.REJECT;
+        return new Settlement(
+                jobs.getValue().logId,
+                queue,
+                jobs.getKey().lowerEndpoint(),
+                jobs.getKey().upperEndpoint(),
+                jobs.getValue().receipt,
+                outcome,
+                outcome == Outcome.RELEASE ? 0 : Settlement.DEFAULT_DURATION,
+                failed ? error : "");
+    }
+
+    /** Releases all jobs, and waits for that. If it fails, their locks expire. */
+    void release() {
+        forgetExpired();
+        try {
+            List<JobOperations.Proposal> proposals = new ArrayList<>();
+            for (RangeMap<Long, Lock> locks : held.values()) {
+                proposals.add(service.jobs()
+                        .propose(
+                                call,
+                                locks.asMapOfRanges().entrySet().stream()
+                                        .map(jobs -> settlement(jobs, Outcome.RELEASE, "the consumer has gone"))
+                                        .toList()));
+            }
+            for (JobOperations.Proposal proposal : proposals) {
+                proposal.await();
+            }
+        } catch (ServiceException e) {
+            LOG.debug("cannot release the records of a share session: {}", e.getMessage());
+        }
+        held.clear();
+    }
+
+    @Override
+    public void close() {
+        if (!held.isEmpty()) {
+            service.environment().startVirtual(this::release);
+        }
+    }
+}
