@@ -71,5 +71,7 @@ public enum Anomaly {
     /** A get, or the refusal of a condition, did not show the newest record of a key. */
     GET_BROKEN,
     /** The dead letters are not exactly the failing records that the cursor has passed. */
-    DEAD_LETTER_BROKEN
+    DEAD_LETTER_BROKEN,
+    /** A job had two valid receipts at once, or was delivered after it had ended. */
+    LOCK_BROKEN
 }

@@ -64,6 +64,7 @@ final class Rules {
             new IdempotencyRule(this, log).check();
             new KeyRule(this, log).check();
             new DeadLetterRule(this, log).check();
+            new QueueRule(this, log).check();
         }
         new AtomicRule(this, logs).check();
         new KafkaRules(this, partitions).check();

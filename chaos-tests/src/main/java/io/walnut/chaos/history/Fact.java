@@ -67,7 +67,11 @@ public enum Fact {
     /** Which record of a batch, counted from 0, fails at each attempt of a worker. */
     POISON,
     /** How many dead letters there were. */
-    DEAD_LETTERS;
+    DEAD_LETTERS,
+    /** Identifies one delivery of a job. */
+    RECEIPT,
+    /** The number of a delivery, counted from 1; for a dead letter, that of the last one. */
+    ATTEMPT;
 
     @Override
     public String toString() {

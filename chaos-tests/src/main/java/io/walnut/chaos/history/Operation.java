@@ -158,6 +158,12 @@ public sealed interface Operation {
         RESULT,
         /** Finds, after the run, a dead letter for the record at {@link Fact#FROM}. */
         DEAD_LETTER,
+        /** Has got the job at {@link Fact#FROM} from a queue. */
+        TAKE,
+        /** Acknowledges a job, with a result. */
+        ACK,
+        /** Releases a job for a further attempt. */
+        RELEASE_JOB,
         /** Commits a Kafka transaction. */
         COMMIT,
         /** Aborts a Kafka transaction. */

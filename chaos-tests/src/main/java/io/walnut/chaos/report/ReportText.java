@@ -40,6 +40,7 @@ final class ReportText {
             case KEPT_TOO_LONG -> "Retention or compaction has left records that it must remove";
             case IDEMPOTENCY_BROKEN -> "An answer contradicts the first append of an idempotency key";
             case GET_BROKEN -> "An answer does not show the newest record of a key";
+            case LOCK_BROKEN -> "A job was delivered or settled although another delivery had it";
             case DEAD_LETTER_BROKEN -> "The dead letters do not match the records that failed";
             case COMPACTED_WRONGLY -> "Compaction has removed a record that it must keep";
             case ABORTED_READ -> "A client read from a transaction that was not committed";

@@ -210,6 +210,10 @@ final class ServiceClient implements AutoCloseable {
         keys.gets(own.getFirst(), own.getLast());
     }
 
+    void queues(List<ServiceLog> own) {
+        new QueueClient(walnut, own.getFirst()).step(random);
+    }
+
     void deadLetters(List<ServiceLog> own) {
         jobs.step(own.getFirst());
     }

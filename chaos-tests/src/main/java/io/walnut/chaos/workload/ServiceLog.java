@@ -21,10 +21,13 @@ import io.walnut.chaos.history.Operation.Append;
 import io.walnut.client.AppendCondition;
 import io.walnut.client.Appended;
 import io.walnut.client.CursorMove;
+import io.walnut.client.Job;
+import io.walnut.client.JobQueue;
 import io.walnut.client.LogAppend;
 import io.walnut.client.LogDetails;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
@@ -140,6 +143,33 @@ final class ServiceLog {
                 Operation.UNKNOWN,
                 Operation.UNKNOWN));
         return offset;
+    }
+
+    /** Takes jobs, and records each as a call. A take that fails has no job to be recorded with. */
+    List<Job> take(JobQueue queue, int count) {
+        List<Job> jobs = new ArrayList<>();
+        long invoked = caller.now();
+        RuntimeException _ = attempt(() -> jobs.addAll(queue.take(count, Duration.ZERO)));
+        jobs.forEach(job -> caller.add(Operation.command(
+                ended(
+                        invoked,
+                        facts(job)
+                                .and(Fact.ATTEMPT, job.attempt())
+                                .and(Fact.DURATION_MS, job.lock().toMillis()),
+                        null),
+                Action.TAKE)));
+        return jobs;
+    }
+
+    static Facts facts(Job job) {
+        return withRecord(Payload.id(job.value()))
+                .and(FROM, job.record().offset())
+                .and(Fact.RECEIPT, number(job.receipt()));
+    }
+
+    /** Returns a number that tells a receipt from the others of its job. */
+    static long number(String receipt) {
+        return Integer.toUnsignedLong(receipt.hashCode());
     }
 
     /** Appends a batch under the conditions among the facts. Returns whether it succeeded. */

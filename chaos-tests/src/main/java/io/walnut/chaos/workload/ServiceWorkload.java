@@ -102,6 +102,11 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
                 "all from conditions to dead-letters at once, at a modest rate",
                 all.stream().flatMap(each -> each.features.stream()).toList(),
                 MODEST));
+        all.add(of(
+                "queues",
+                "consumers of a queue that are slow, fail and die, and store a result with each acknowledgement",
+                ServiceClient::queues,
+                QueueClient.INPUT));
         return all;
     }
 
@@ -125,6 +130,9 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
         }
         if (logs().contains(DeadLetterClient.INPUT)) {
             DeadLetterClient.createOutputs(walnut);
+        }
+        if (logs().contains(QueueClient.INPUT)) {
+            QueueClient.create(walnut);
         }
         return logs();
     }
@@ -179,6 +187,8 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
             }
             if (each.equals(DeadLetterClient.INPUT)) {
                 DeadLetterClient.finish(walnut, log);
+            } else if (each.equals(QueueClient.INPUT)) {
+                new QueueClient(walnut, log).finish(walnut);
             }
             LogSettings sent = settings(each).sent;
             if (sent.compactByKey() && sent.minCompactionLagMs() == 0) {

@@ -15,6 +15,7 @@ import static io.walnut.chaos.check.Anomaly.GET_BROKEN;
 import static io.walnut.chaos.check.Anomaly.HOLE;
 import static io.walnut.chaos.check.Anomaly.IDEMPOTENCY_BROKEN;
 import static io.walnut.chaos.check.Anomaly.LEASE_BROKEN;
+import static io.walnut.chaos.check.Anomaly.LOCK_BROKEN;
 import static io.walnut.chaos.check.Anomaly.LOST;
 import static io.walnut.chaos.check.Anomaly.NOT_ATOMIC;
 import static io.walnut.chaos.check.Anomaly.NOT_EXACTLY_ONCE;
@@ -90,7 +91,11 @@ final class PlantedBugs {
                 bug("idempotency-key-forgotten", QUIET.on("in-process").doing("ids"), IDEMPOTENCY_BROKEN),
                 bug("get-misses-a-key", QUIET.on("in-process").doing("gets"), GET_BROKEN),
                 bug("key-condition-ignored", QUIET.on("in-process").doing("gets"), CONDITION_BROKEN),
-                bug("dead-letter-after-its-move", QUIET.on("in-process").doing("dead-letters"), DEAD_LETTER_BROKEN));
+                bug("dead-letter-after-its-move", QUIET.on("in-process").doing("dead-letters"), DEAD_LETTER_BROKEN),
+                bug("superseded-receipt-accepted", QUIET.doing("queues"), LOCK_BROKEN),
+                bug("lock-ends-early", QUIET.doing("queues"), LOCK_BROKEN),
+                bug("results-without-their-ack", QUIET.doing("queues"), NOT_EXACTLY_ONCE),
+                bug("failed-job-dropped", QUIET.doing("queues"), NOT_EXACTLY_ONCE));
     }
 
     /** One for each kind of violation that the Kafka workload looks for. */
