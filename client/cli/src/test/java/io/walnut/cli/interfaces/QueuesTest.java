@@ -124,12 +124,14 @@ class QueuesTest {
                 .redirectOutput(directory.resolve("output").toFile())
                 .start();
         try {
-            for (String word : List.of("a 'b' \"c\" $(d) \\n", "@second")) {
+            for (String word : List.of("a 'b' \"c\" $(d) \\n", "@second\n", "")) {
                 walnut.append("words", Record.of(word.getBytes(UTF_8)));
                 await(() -> values("shouts").contains(word.toUpperCase(Locale.ROOT)));
             }
-            assertThat(values("shouts")).hasSize(3);
             assertThat(walnut.queue("words", "shout").describe().depth()).isZero();
+            walnut.append("words", Record.of(new byte[] {(byte) 0xff}));
+            await(() -> walnut.queue("words", "shout").describe().retrying() == 1);
+            assertThat(values("shouts")).hasSize(4);
         } finally {
             List<ProcessHandle> children = consumer.descendants().toList();
             consumer.destroyForcibly();
