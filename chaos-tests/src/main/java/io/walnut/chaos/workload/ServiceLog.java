@@ -169,7 +169,7 @@ final class ServiceLog {
 
     /** Returns a number that tells a receipt from the others of its job. */
     static long number(String receipt) {
-        return Integer.toUnsignedLong(receipt.hashCode());
+        return receipt.hashCode() >>> 2; // within the range of a fact
     }
 
     /** Appends a batch under the conditions among the facts. Returns whether it succeeded. */
