@@ -29,7 +29,7 @@ public final class JobQueue {
     private final Walnut walnut;
     private final RetryingCaller caller;
     private final String log;
-    private final String name;
+    final String name;
 
     JobQueue(Walnut walnut, String log, String name) {
         this.walnut = walnut;

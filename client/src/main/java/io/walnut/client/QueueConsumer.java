@@ -221,6 +221,9 @@ public final class QueueConsumer implements AutoCloseable {
             }
             jobs.get(0).cancel("its lock was lost");
             return true;
+        } catch (WalnutException.QueueNotFound | WalnutException.LogNotFound e) {
+            jobs.forEach(job -> job.cancel("its queue was deleted"));
+            return true;
         } catch (WalnutException | IllegalStateException e) {
             LOG.warn("{}: cannot extend the locks of {} jobs; trying again: {}", queue, jobs.size(), e.getMessage());
             return false;

@@ -34,22 +34,13 @@ final class RunningJob {
                 acknowledge(handle(handler));
             } catch (QueueConsumer.RejectedJobException e) {
                 queue.reject(List.of(job.receipt()), String.valueOf(e.getMessage()));
-            } catch (Exception | StackOverflowError e) { // deeply nested input overflows the stack of a parser
+            } catch (Exception | Error e) {
                 String error = Objects.requireNonNullElseGet(cancelled(), () -> DeadLetter.describe(e));
-                LOG.warn(
-                        "{} offset={} attempt={}: the job has failed: {}",
-                        queue,
-                        job.record().offset(),
-                        job.attempt(),
-                        error);
+                LOG.warn("{} attempt={}: the job has failed: {}", this, job.attempt(), error);
                 queue.release(List.of(job.receipt()), error);
             }
         } catch (WalnutException | IllegalStateException e) {
-            LOG.debug(
-                    "{} offset={}: cannot settle the job: {}",
-                    queue,
-                    job.record().offset(),
-                    e.getMessage());
+            LOG.debug("{}: cannot settle the job: {}", this, e.getMessage());
         }
     }
 
@@ -74,24 +65,27 @@ final class RunningJob {
         }
     }
 
-    /** An outage is not the fault of the job, so this goes on for as long as the lock is extended. */
+    /** An outage, or a log that takes no results, is not the fault of the job. So this goes on for as long as the lock is extended. */
     private void acknowledge(List<LogAppend> results) throws InterruptedException {
-        while (true) {
+        for (boolean warned = false; ; ) {
             try {
                 List<Appended> unused = queue.ack(List.of(job.receipt()), results);
                 return;
             } catch (WalnutException.LockLost e) {
                 if (!e.mayHaveBeenApplied()) {
-                    LOG.warn(
-                            "{} offset={}: this attempt does not count: {}",
-                            queue,
-                            job.record().offset(),
-                            e.getMessage());
+                    LOG.warn("{}: this attempt does not count: {}", this, e.getMessage());
                 }
                 return;
             } catch (WalnutException e) {
-                if (!e.retryable() || cancelled() != null) {
+                boolean unusableLog = e instanceof WalnutException.LogNotFound
+                        || e instanceof WalnutException.LogSealed
+                        || e instanceof WalnutException.PermissionDenied;
+                if (!(e.retryable() || unusableLog) || cancelled() != null) {
                     throw e;
+                }
+                if (unusableLog && !warned) {
+                    warned = true;
+                    LOG.warn("{}: cannot store the results; trying again: {}", this, e.getMessage());
                 }
                 Thread.sleep(RETRY_PAUSE_MS);
             }
@@ -122,5 +116,11 @@ final class RunningJob {
 
     synchronized void extended(long askedNanos) {
         lockedNanos = askedNanos;
+    }
+
+    @Override
+    public String toString() {
+        return "queue=" + queue.name + " log=" + job.log() + " offset="
+                + job.record().offset();
     }
 }

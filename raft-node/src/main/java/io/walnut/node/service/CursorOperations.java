@@ -7,6 +7,9 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /** Moves, removes and leases cursors. A {@code logId} of {@link Command#ANY_LOG} matches every log of the name. Thread-safe. */
 public final class CursorOperations {
@@ -21,6 +24,7 @@ public final class CursorOperations {
     private final BoundedWait wait;
     private final CallRunner calls;
     private final TopicOperations topics;
+    private final TopicNames names;
     private final int entryBytes;
 
     CursorOperations(
@@ -30,7 +34,9 @@ public final class CursorOperations {
             BoundedWait wait,
             CallRunner calls,
             TopicOperations topics,
+            TopicNames names,
             int entryBytes) {
+        this.names = names;
         this.topics = topics;
         this.entryBytes = entryBytes;
         this.replica = replica;
@@ -53,6 +59,7 @@ public final class CursorOperations {
     public LogInfo remove(CallContext call, long logId, CursorUpdate update) throws ServiceException {
         return calls.run(call, ServiceOperation.REMOVE_CURSOR, update.log(), () -> {
             LogInfo log = lookup.atLeader(call, update.log(), logId);
+            refusePartOfQueue(update.cursor(), List.of(log));
             return move(call, log, update.toRemoval(log));
         });
     }
@@ -87,10 +94,30 @@ public final class CursorOperations {
     }
 
     void removeAll(CallContext call, String cursor, List<LogInfo> logs) throws ServiceException {
+        refusePartOfQueue(cursor, logs);
         applyAll(
                 call,
                 cursor,
                 logs.stream().map(log -> new LogOffset(log, Command.NO_CURSOR)).toList());
+    }
+
+    /** The next take would create the queue again in such a partition, and deliver its finished jobs. Kafka's coordinator removes one partition at a time. */
+    private void refusePartOfQueue(String cursor, List<LogInfo> logs) throws ServiceException {
+        if (cursor.startsWith(ConsumerGroup.SHARE_PREFIX)) {
+            return;
+        }
+        Predicate<LogInfo> hasQueue =
+                log -> replica.queues().settings(log.id(), cursor).isPresent();
+        Set<String> removed = logs.stream().map(LogInfo::name).collect(Collectors.toSet());
+        for (LogInfo log : logs) {
+            String topic = hasQueue.test(log) ? names.topicOrLog(log.name()) : log.name();
+            if (!topic.equals(log.name())
+                    && !removed.contains(topic + "/0")
+                    && replica.find(topic + "/0").filter(hasQueue).isPresent()) {
+                throw ServiceException.refused("queue '" + cursor + "' covers all partitions of topic '" + topic
+                        + "'; remove it from the topic instead of '" + log.name() + "'");
+            }
+        }
     }
 
     /** Atomic for as many logs as a {@link TopicScan} reads, unless {@code limits.entry-size} is very small. */

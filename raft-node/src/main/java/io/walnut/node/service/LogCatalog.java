@@ -4,11 +4,14 @@ import io.walnut.node.security.Scope;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.command.QueueRequest;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -162,6 +165,31 @@ public final class LogCatalog {
                 new LogSeries(series.name(), series.firstLogId(), newCount),
                 series.count(),
                 () -> add(new Command.GrowSeries(leader.nowMs(), series, newCount)));
+        try {
+            extendQueues(call, series, newCount);
+        } catch (ServiceException e) {
+            // The topic has grown. The next take extends its queue.
+        }
+    }
+
+    /** Makes the jobs of new partitions count from the start. Kafka's share groups decide themselves where they begin. */
+    private void extendQueues(CallContext call, LogSeries old, int newCount) throws ServiceException {
+        for (String cursor : replica.cursors(old.logName(0)).keySet()) {
+            Optional<QueueSettings> settings = replica.queues().settings(old.firstLogId(), cursor);
+            if (settings.isPresent()
+                    && !cursor.startsWith(ConsumerGroup.SHARE_PREFIX)
+                    && newCount <= TopicScan.MAX_PARTITIONS) {
+                List<CompletableFuture<?>> applied = new ArrayList<>();
+                for (int number = old.count(); number < newCount; number++) {
+                    Optional<LogInfo> log = replica.find(old.logName(number));
+                    if (log.isPresent()) {
+                        applied.add(leader.useQueue(
+                                new QueueRequest.Configure(log.get().id(), cursor, settings.get(), 0)));
+                    }
+                }
+                wait.forChange(call, CompletableFuture.allOf(applied.toArray(CompletableFuture<?>[]::new)));
+            }
+        }
     }
 
     /** Changes the given settings of all logs, and replaces the attributes of the first one, apart from its settings for web hooks. */

@@ -65,7 +65,14 @@ public final class NodeService implements AutoCloseable {
         this.coordinators = new CoordinatorOperations(replica, leader, config);
         this.imports = new ImportOperations(replica, leader, lookup, wait, quotas, config, metrics);
         this.cursors = new CursorOperations(
-                replica, leader, lookup, wait, calls, topics, config.limits().entryBytes());
+                replica,
+                leader,
+                lookup,
+                wait,
+                calls,
+                topics,
+                names,
+                config.limits().entryBytes());
         this.queues = new QueueOperations(
                 replica,
                 leader,

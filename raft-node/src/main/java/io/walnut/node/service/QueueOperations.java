@@ -109,6 +109,11 @@ public final class QueueOperations {
                                 : "the names that begin with " + ConsumerGroup.KAFKA_PREFIX
                                         + " belong to Kafka's consumer groups; choose another one");
             }
+            if (queue.startsWith(ConsumerGroup.SHARE_PREFIX)
+                    && (changes.lockMs.isPresent() || changes.maxAttempts.isPresent())) {
+                throw ServiceException.invalid(
+                        "the next fetch would replace this lock or number of attempts; set share.record.lock.duration.ms or share.delivery.count.limit for the group with Kafka's tools");
+            }
             LogCatalog.authorize(call, ServiceOperation.READ, series, 0); // dead letters copy the records
             List<LogOffset> starts =
                     topics.offsets(call, ServiceOperation.CONFIGURE_QUEUE, series, start, Consistency.COMMITTED);

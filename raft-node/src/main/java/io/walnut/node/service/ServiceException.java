@@ -385,7 +385,7 @@ public abstract sealed class ServiceException extends Exception {
             case IDEMPOTENCY_CONFLICT -> "; that request has been applied, so use a new key only for a new request";
             case UNKNOWN_TRANSACTION -> "; start a new producer";
             case QUEUE_NOT_FOUND -> "; create it with 'walnut queue create'";
-            case LOCK_LOST -> "; nothing was changed, so go on with the next job";
+            case LOCK_LOST -> "; nothing was changed, so go on without this job";
             case CURSOR_MOVED -> "; continue from where it is";
             case CURSOR_LEASED -> "; try again when the lease is over, or let its owner end it";
             case LOG_NOT_FOUND,

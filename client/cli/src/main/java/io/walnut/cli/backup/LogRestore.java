@@ -10,6 +10,7 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.grpc.admin.RemoteImport;
+import io.walnut.node.service.ConsumerGroup;
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
@@ -92,10 +93,11 @@ final class LogRestore {
     private void restoreQueue(RemoteImport target, String queue, QueueInfo info) {
         var old = info.settings();
         QueueSettings settings = QueueSettings.DEFAULTS
-                .withLock(Duration.ofMillis(old.lockMs()))
-                .withMaxAttempts(old.maxAttempts())
                 .withBackoff(Duration.ofMillis(old.backoffMs()))
                 .withDelay(Duration.ofMillis(old.delayMs()));
+        if (!queue.startsWith(ConsumerGroup.SHARE_PREFIX)) { // a share group has these settings itself
+            settings = settings.withLock(Duration.ofMillis(old.lockMs())).withMaxAttempts(old.maxAttempts());
+        }
         walnut.queue(name, queue)
                 .create(old.deadLetterLog().isEmpty() ? settings.withoutDeadLetters() : settings, OffsetSelector.END);
         target.addJobs(

@@ -58,12 +58,14 @@ public final class GroupCommand implements Runnable {
         try {
             return groups.describe(name);
         } catch (WalnutException.LogNotFound missing) {
-            try {
-                return groups.describe("kafka/" + name);
-            } catch (WalnutException.LogNotFound e) {
-                missing.addSuppressed(e);
-                throw missing;
+            for (String prefix : List.of("kafka/", "share/")) {
+                try {
+                    return groups.describe(prefix + name);
+                } catch (WalnutException.LogNotFound e) {
+                    missing.addSuppressed(e);
+                }
             }
+            throw missing;
         }
     }
 

@@ -16,6 +16,7 @@ import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.text.Printable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -62,6 +63,7 @@ final class GroupReplayCommand extends ClientCommand {
     boolean dryRun;
 
     private final Set<String> checked = new HashSet<>();
+    private @Nullable String otherGroup;
     private long replayed;
     private long skipped;
 
@@ -94,6 +96,11 @@ final class GroupReplayCommand extends ClientCommand {
                                 + " letters were replayed before this error; another run continues after them");
             }
             throw e;
+        }
+        if (replayed == 0 && otherGroup != null) {
+            terminal.err()
+                    .println("walnut: there are no new letters of '" + Printable.of(group) + "', but some of '"
+                            + Printable.of(otherGroup) + "'");
         }
         Map<String, @Nullable Object> fields = new LinkedHashMap<>();
         fields.put(dryRun ? "to_replay" : "replayed", replayed);
@@ -140,6 +147,7 @@ final class GroupReplayCommand extends ClientCommand {
             return skip("'" + letters + "' is not a dead-letter log: " + e.getMessage());
         }
         if (!letter.group().equals(group)) {
+            otherGroup = letter.group();
             return Optional.empty();
         }
         if (to == null && !force && checked.add(letter.log())) {

@@ -12,6 +12,7 @@ import io.walnut.client.JobQueue;
 import io.walnut.client.LogAppend;
 import io.walnut.client.PartitionedLog;
 import io.walnut.client.QueueConsumer;
+import io.walnut.client.QueueStatus;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import java.io.File;
@@ -46,12 +47,16 @@ final class WorkCommand extends QueueSubcommand {
     private static final int BAD_DATA = 65;
 
     private static final Duration CHECK_INTERVAL = Duration.ofMillis(250);
+    private static final int STUCK_CHECKS = 40;
+
+    /** A terminal sends Ctrl-C to the commands too, which would fail their jobs. */
+    private static final List<String> IGNORING_CTRL_C = List.of("/bin/sh", "-c", "trap '' INT; exec \"$@\"", "sh");
 
     @Parameters(
             index = "2..*",
             arity = "1..*",
             paramLabel = "COMMAND",
-            description = "The program and its arguments, after --. No shell is involved.")
+            description = "The program and its arguments, after --. No shell interprets them.")
     List<String> command;
 
     @Option(
@@ -87,6 +92,9 @@ final class WorkCommand extends QueueSubcommand {
         // These mistakes would make every job a dead letter.
         requireProgram(command.getFirst());
         PartitionedLog results = resultLog == null ? null : walnut.partitioned(resultLog);
+        if (results != null) {
+            List<String> _ = results.logs();
+        }
         try {
             int code = GracefulStop.run(
                     new PrintWriter(terminal.err(), true, StandardCharsets.UTF_8), () -> consume(queue, results));
@@ -112,22 +120,35 @@ final class WorkCommand extends QueueSubcommand {
         }
     }
 
-    private int consume(JobQueue queue, @Nullable PartitionedLog results) throws InterruptedException {
+    private int consume(JobQueue queue, @Nullable PartitionedLog results) {
         try (QueueConsumer consumer = queue.consumer(job -> process(job, results))
                 .concurrency(concurrency)
                 .timeLimit(timeLimit)
                 .start()) {
-            boolean done = false;
-            while (!done) {
-                done = consumer.awaitStop(CHECK_INTERVAL)
-                        || (untilEmpty && queue.describe().depth() == 0);
+            int stuckChecks = 0;
+            while (!consumer.awaitStop(CHECK_INTERVAL)) {
+                if (untilEmpty) {
+                    QueueStatus status = queue.describe();
+                    if (status.depth() == 0) {
+                        break;
+                    }
+                    stuckChecks = status.deadPending() == status.depth() ? stuckChecks + 1 : 0;
+                    if (stuckChecks == STUCK_CHECKS) {
+                        terminal.err()
+                                .println(
+                                        "walnut: waiting for dead letters to be written; check that the queue's dead-letter log exists and takes appends");
+                    }
+                }
             }
+            return ExitCode.OK;
+        } catch (InterruptedException e) { // a signal, after which the consumer has finished its jobs
+            return ExitCode.INTERRUPTED;
         }
-        return ExitCode.OK;
     }
 
     private List<LogAppend> process(Job job, @Nullable PartitionedLog results) throws Exception {
-        var builder = new ProcessBuilder(command)
+        var builder = new ProcessBuilder(Stream.concat(IGNORING_CTRL_C.stream(), command.stream())
+                        .toList())
                 .redirectError(Redirect.INHERIT)
                 .redirectOutput(results == null ? Redirect.INHERIT : Redirect.PIPE);
         builder.environment().put("WALNUT_JOB_LOG", job.log());

@@ -216,6 +216,26 @@ class QueuesTest {
     }
 
     @Test
+    void aMissingLogForTheResultsCostsNoAttemptButAnErrorOfTheHandlerDoes() throws Exception {
+        JobQueue queue = queueOf("early", QueueSettings.DEFAULTS.withMaxAttempts(1), "good", "bad");
+        QueueConsumer consumer = queue.consumer(job -> {
+                    assertThat(job.record().offset()).isZero();
+                    return List.of(LogAppend.to("late", Record.of(job.value())));
+                })
+                .start();
+        try (consumer) {
+            Thread.sleep(1500);
+            assertThat(queue.describe().depth()).isEqualTo(2);
+            walnut.createLog("late");
+            await(() -> queue.describe().depth() == 0);
+        }
+        assertThat(values("late")).containsExactly("good");
+        assertThat(records("early.dead-letters"))
+                .singleElement()
+                .matches(letter -> DeadLetter.of(letter).error().contains("Assertion"));
+    }
+
+    @Test
     void aSuspectJobRunsAlone() throws Exception {
         JobQueue queue = queueOf("suspect", QueueSettings.DEFAULTS.withMaxAttempts(2), "a", "b", "c");
         assertThat(queue.take(3, PATIENCE, Duration.ofMillis(1))).hasSize(3);
@@ -289,6 +309,9 @@ class QueuesTest {
                 .all()
                 .get();
         walnut.append("topic/2", Record.of(new byte[1]));
+        assertThat(queue.describe().depth()).isOne();
+        assertThat(ports.run("", "queue rm topic/1 of-topic").err()).contains("covers all partitions");
+        assertThat(ports.run("", "cursor rm topic/1 of-topic").err()).contains("covers all partitions");
 
         JsonNode job = AllPorts.JSON.readTree(ports.cli("", "queue take topic of-topic"));
         assertThat(job.get("log").asText()).isEqualTo("topic/2");
@@ -315,9 +338,12 @@ class QueuesTest {
         walnut.createLog("work-results");
         Path script = Files.writeString(
                 directory.resolve("script"),
-                "code=$(cat); [ $code = sleep ] && sleep 60; echo $WALNUT_JOB_OFFSET $WALNUT_JOB_ATTEMPT $*; exit $code");
+                "kill -INT $$; code=$(cat); [ $code = sleep ] && sleep 60; echo $WALNUT_JOB_OFFSET $WALNUT_JOB_ATTEMPT $*; exit $code");
         assertThat(ports.run("", "queue work work work -- no-such-program").err())
                 .contains("not an executable file");
+        assertThat(ports.run("", "queue work work work --result-log missing -- cat")
+                        .code())
+                .isEqualTo(ExitCode.LOG_NOT_FOUND);
         ports.cli(
                 "",
                 "queue work work work --until-empty --time-limit 2s --concurrency 4 --result-log work-results -- sh "

@@ -164,7 +164,7 @@ final class QueueCommands {
         }
         String why = live < named
                 ? "the log no longer has its record"
-                : "it has been settled, or was delivered again after its lock had expired";
+                : "it has been settled, was delivered again, has become a dead letter, or belongs to another queue";
         return LogStateMachine.rejected(
                 Reason.LOCK_LOST,
                 "the receipt for the job at offset " + settlement.from() + " of log '" + log.name()
