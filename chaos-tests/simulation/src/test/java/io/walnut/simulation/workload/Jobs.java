@@ -94,7 +94,7 @@ public final class Jobs implements Activity {
                                 Optional.<String>empty(),
                                 Optional.<String>empty(),
                                 Optional.of("b"),
-                                Optional.of(Scene.TOPIC),
+                                Optional.of(Scene.TOPIC + "/1"), // a missing topic would be created as a single log
                                 Optional.of(""))));
         client.say("configures the queue of " + name + " with " + changes);
         client.call((node, call) -> node.service().queues().configure(call, name, QUEUE, changes, OffsetSpec.START));
