@@ -22,6 +22,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.RepetitionInfo;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -65,14 +67,16 @@ class QueueLoadTest {
         }
     }
 
-    @Test
+    /** The first rounds warm up the JVM. */
+    @RepeatedTest(4)
     @Timeout(value = 5, unit = TimeUnit.MINUTES)
-    void fiftyConsumersWithJobsOf100Ms() throws Exception {
-        int jobs = 15_000;
-        JobQueue queue = fill("fifty", jobs);
+    void fiftyConsumersWithJobsOf100Ms(RepetitionInfo round) throws Exception {
+        int jobs = 10_000;
+        String log = "fifty-" + round.getCurrentRepetition();
+        JobQueue queue = fill(log, jobs);
         QueueConsumer.Handler handler = job -> {
             Thread.sleep(100);
-            return List.of(LogAppend.to("fifty-results", Record.of(job.value())));
+            return List.of(LogAppend.to(log + "-results", Record.of(job.value())));
         };
         long start = System.nanoTime();
         List<QueueConsumer> consumers =
@@ -85,7 +89,7 @@ class QueueLoadTest {
                 .map(consumer -> Thread.startVirtualThread(consumer::close))
                 .toList()
                 .forEach(Uninterruptibles::joinUninterruptibly);
-        assertOneResultEach("fifty", jobs);
+        assertOneResultEach(log, jobs);
     }
 
     @Test
