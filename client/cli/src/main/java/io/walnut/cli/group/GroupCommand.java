@@ -1,8 +1,8 @@
 package io.walnut.cli.group;
 
 import io.walnut.cli.options.ClientCommand;
+import io.walnut.cli.options.TargetConverter;
 import io.walnut.cli.options.UsageErrors;
-import io.walnut.cli.options.WhenConverter;
 import io.walnut.cli.output.Output;
 import io.walnut.cli.output.PrintingCommand;
 import io.walnut.cli.output.Terminal;
@@ -20,12 +20,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
-import picocli.CommandLine.TypeConversionException;
 
 /** {@code walnut group ...}: workers, queues, Kafka's groups and other users of cursors. */
 @Command(
@@ -224,26 +222,6 @@ public final class GroupCommand implements Runnable {
             if (dryRun) {
                 terminal.err().println("walnut: this was a dry run; nothing has changed");
             }
-        }
-    }
-
-    /** Reads a place in a log. */
-    public static final class TargetConverter implements ITypeConverter<OffsetSelector> {
-        @Override
-        public OffsetSelector convert(String text) {
-            if (text.matches("[0-9]{1,18}")) {
-                return OffsetSelector.offset(Long.parseLong(text));
-            }
-            if (!text.matches("[0-9].*")) {
-                return switch (text.toLowerCase(Locale.ROOT)) {
-                    case "start" -> OffsetSelector.START;
-                    case "end" -> OffsetSelector.END;
-                    default ->
-                        throw new TypeConversionException("found '" + text
-                                + "', expected start, end, a time such as 2h or 2026-01-31, or an offset");
-                };
-            }
-            return OffsetSelector.time(new WhenConverter().convert(text));
         }
     }
 

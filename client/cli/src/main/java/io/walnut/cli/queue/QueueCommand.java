@@ -1,6 +1,6 @@
 package io.walnut.cli.queue;
 
-import io.walnut.cli.group.GroupCommand;
+import io.walnut.cli.options.TargetConverter;
 import io.walnut.cli.options.UnitOptions;
 import io.walnut.cli.options.UsageErrors;
 import io.walnut.cli.output.Output;
@@ -125,7 +125,7 @@ public final class QueueCommand implements Runnable {
         @Option(
                 names = "--start",
                 paramLabel = "WHERE",
-                converter = GroupCommand.TargetConverter.class,
+                converter = TargetConverter.class,
                 description = "Where a new queue begins: start, end, a time or an offset (default: start).")
         OffsetSelector start = OffsetSelector.START;
 
