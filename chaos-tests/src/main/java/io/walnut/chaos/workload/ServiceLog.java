@@ -168,7 +168,7 @@ final class ServiceLog {
     }
 
     /** Returns a number that tells a receipt from the others of its job. */
-    static long number(String receipt) {
+    static int number(String receipt) {
         return receipt.hashCode() >>> 2; // within the range of a fact
     }
 

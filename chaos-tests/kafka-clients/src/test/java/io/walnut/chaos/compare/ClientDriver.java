@@ -7,7 +7,7 @@ import java.util.function.IntConsumer;
 /** The operations of one client library on one topic. Closing the driver closes all clients that it has opened. */
 interface ClientDriver extends Closeable {
     int TRANSACTION_RECORDS = 10;
-int QUEUE_CONSUMERS = 4;
+    int QUEUE_CONSUMERS = 4;
 
     /** A call that returns when the cluster has acknowledged it. */
     interface BlockingWrite {
@@ -40,15 +40,15 @@ int QUEUE_CONSUMERS = 4;
     /** Opens a client that reports the numbers of acknowledged records, in the order in which the records were sent. */
     PipelinedWriter pipeline(Duration linger, IntConsumer acknowledged);
 
-/** A consumer of a queue. */
-interface JobTaker {
-/** Takes up to 500 jobs, acknowledges them, and returns their number. Waits only briefly. */
-int take() throws Exception;
+    /** A consumer of a queue. */
+    interface JobTaker {
+        /** Takes up to 500 jobs, acknowledges them, and returns their number. Waits only briefly. */
+        int take() throws Exception;
 
-/** Waits for the acknowledgements that are in flight. */
-default void flush() throws Exception {}
-}
+        /** Waits for the acknowledgements that are in flight. */
+        default void flush() throws Exception {}
+    }
 
-/** Opens a consumer of the topic's queue, which begins at the start. */
-JobTaker jobTaker() throws Exception;
+    /** Opens a consumer of the topic's queue, which begins at the start. */
+    JobTaker jobTaker() throws Exception;
 }

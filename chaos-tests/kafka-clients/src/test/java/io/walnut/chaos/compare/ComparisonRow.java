@@ -19,7 +19,7 @@ enum ComparisonRow {
     END_TO_END("producer to consumer, mean", "ms"),
     READ("read back", "MB/s"),
     QUEUE("queue with 4 consumers, 1 KiB", "records/s"),
-TRANSACTIONS("transactions of 10 records", "commits/s"),
+    TRANSACTIONS("transactions of 10 records", "commits/s"),
     PARTITIONS("1 KiB, saturated, 1,000 partitions", "records/s"),
     FAILOVER("kill -9 of the leader to the next acknowledgement", "s");
 

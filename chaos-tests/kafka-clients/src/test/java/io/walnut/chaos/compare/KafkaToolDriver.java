@@ -155,24 +155,48 @@ final class KafkaToolDriver implements ClientDriver {
     }
 
     @Override
-public JobTaker jobTaker() throws Exception {
- try (Admin admin = Admin.create(Map.of("bootstrap.servers", servers))) {
-  var earliest = new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET);
-  admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, topic), List.of(earliest))).all().get();
- }
- // The next poll acknowledges the records of the last one. A waiting fetch would delay the flush.
- var consumer = new KafkaShareConsumer<>(Map.<String, Object>of("bootstrap.servers", servers, "group.id", topic, "receive.buffer.bytes", -1, "fetch.max.wait.ms", 10),
-   new ByteArrayDeserializer(), new ByteArrayDeserializer());
- clients.register(() -> consumer.close(Duration.ofSeconds(5)));
- consumer.subscribe(List.of(topic));
- return new JobTaker() {
-  @Override public int take() { return consumer.poll(Duration.ofMillis(10)).count(); }
+    public JobTaker jobTaker() throws Exception {
+        try (Admin admin = Admin.create(Map.of("bootstrap.servers", servers))) {
+            var earliest =
+                    new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET);
+            admin.incrementalAlterConfigs(
+                            Map.of(new ConfigResource(ConfigResource.Type.GROUP, topic), List.of(earliest)))
+                    .all()
+                    .get();
+        }
+        // The next poll acknowledges the records of the last one. A waiting fetch would delay the flush.
+        var consumer = new KafkaShareConsumer<>(
+                Map.<String, Object>of(
+                        "bootstrap.servers",
+                        servers,
+                        "group.id",
+                        topic,
+                        "receive.buffer.bytes",
+                        -1,
+                        "fetch.max.wait.ms",
+                        10),
+                new ByteArrayDeserializer(),
+                new ByteArrayDeserializer());
+        clients.register(() -> consumer.close(Duration.ofSeconds(5)));
+        consumer.subscribe(List.of(topic));
+        return new JobTaker() {
+            @Override
+            public int take() {
+                return consumer.poll(Duration.ofMillis(10)).count();
+            }
 
-  @Override public void flush() { consumer.commitSync().values().forEach(failure -> failure.ifPresent(e -> { throw e; })); }
- };
-}
+            @Override
+            public void flush() {
+                consumer.commitSync()
+                        .values()
+                        .forEach(failure -> failure.ifPresent(e -> {
+                            throw e;
+                        }));
+            }
+        };
+    }
 
-private Map<String, Object> settings(Duration linger, boolean largeBatches) {
+    private Map<String, Object> settings(Duration linger, boolean largeBatches) {
         Map<String, Object> settings = new HashMap<>();
         settings.put("bootstrap.servers", servers);
         settings.put("acks", "all");

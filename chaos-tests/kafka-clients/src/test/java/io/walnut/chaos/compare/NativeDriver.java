@@ -156,17 +156,21 @@ final class NativeDriver implements ClientDriver {
     }
 
     @Override
-public JobTaker jobTaker() {
- JobQueue queue = connect().queue(topic, topic);
- queue.create();
- return () -> {
-  List<String> receipts = queue.take(500, Duration.ofMillis(10)).stream().map(Job::receipt).toList();
-  if (!receipts.isEmpty()) { queue.ack(receipts, List.of()); }
-  return receipts.size();
- };
-}
+    public JobTaker jobTaker() {
+        JobQueue queue = connect().queue(topic, topic);
+        queue.create();
+        return () -> {
+            List<String> receipts = queue.take(500, Duration.ofMillis(10)).stream()
+                    .map(Job::receipt)
+                    .toList();
+            if (!receipts.isEmpty()) {
+                queue.ack(receipts, List.of());
+            }
+            return receipts.size();
+        };
+    }
 
-private Walnut connect() {
+    private Walnut connect() {
         Walnut walnut = Walnut.connect(endpoints);
         clients.register(walnut::close);
         return walnut;

@@ -44,7 +44,7 @@ final class RowLoads {
                 callRate(Stream.generate(driver::singleAppends).limit(CLIENTS).toList(), 1);
             case TRANSACTIONS -> callRate(List.of(driver.transactions()), ClientDriver.TRANSACTION_RECORDS);
             case QUEUE -> queue(driver);
-case FIXED_RATE -> paced(driver, values, rate, Duration.ZERO);
+            case FIXED_RATE -> paced(driver, values, rate, Duration.ZERO);
             case HALF_LOAD ->
                 beside(latency(driver.singleAppends(), 99), paced(driver, values, rate, Duration.ofMillis(5)));
             case READ -> {
@@ -71,30 +71,41 @@ case FIXED_RATE -> paced(driver, values, rate, Duration.ZERO);
     }
 
     /** Each round appends a backlog, and measures how fast the consumers finish it. */
-private static RoundLoad queue(ClientDriver driver) throws Exception {
- List<ClientDriver.JobTaker> takers = new ArrayList<>();
- while (takers.size() < ClientDriver.QUEUE_CONSUMERS) { takers.add(driver.jobTaker()); }
- var backlog = new AtomicLong();
- return counted(records -> {
-  driver.produce(records);
-  backlog.addAndGet(records);
-  long start = System.nanoTime();
-  try (var threads = Executors.newCachedThreadPool()) {
-   for (var done : takers.stream().map(taker -> threads.submit(() -> drain(taker, backlog, start))).toList()) { done.get(); }
-  }
-  return records * 1e9 / (System.nanoTime() - start);
- }, 20_000, perSecond -> perSecond);
-}
+    private static RoundLoad queue(ClientDriver driver) throws Exception {
+        List<ClientDriver.JobTaker> takers = new ArrayList<>();
+        while (takers.size() < ClientDriver.QUEUE_CONSUMERS) {
+            takers.add(driver.jobTaker());
+        }
+        var backlog = new AtomicLong();
+        return counted(
+                records -> {
+                    driver.produce(records);
+                    backlog.addAndGet(records);
+                    long start = System.nanoTime();
+                    try (var threads = Executors.newCachedThreadPool()) {
+                        for (var done : takers.stream()
+                                .map(taker -> threads.submit(() -> drain(taker, backlog, start)))
+                                .toList()) {
+                            done.get();
+                        }
+                    }
+                    return records * 1e9 / (System.nanoTime() - start);
+                },
+                20_000,
+                perSecond -> perSecond);
+    }
 
-private static boolean drain(ClientDriver.JobTaker taker, AtomicLong backlog, long startNanos) throws Exception {
- while (backlog.addAndGet(-taker.take()) > 0) {
-  if (System.nanoTime() - startNanos > TimeUnit.MINUTES.toNanos(2)) { throw new IOException(backlog + " jobs are left after two minutes"); }
- }
- taker.flush();
- return true;
-}
+    private static boolean drain(ClientDriver.JobTaker taker, AtomicLong backlog, long startNanos) throws Exception {
+        while (backlog.addAndGet(-taker.take()) > 0) {
+            if (System.nanoTime() - startNanos > TimeUnit.MINUTES.toNanos(2)) {
+                throw new IOException(backlog + " jobs are left after two minutes");
+            }
+        }
+        taker.flush();
+        return true;
+    }
 
-private static RoundLoad latency(BlockingWrite write, int percentile) {
+    private static RoundLoad latency(BlockingWrite write, int percentile) {
         return seconds -> {
             Histogram latencies = repeat(write, seconds);
             return RoundResult.of(latencies.getValueAtPercentile(percentile) / 1e6, latencies.getTotalCount());

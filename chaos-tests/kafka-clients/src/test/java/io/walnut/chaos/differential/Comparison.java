@@ -51,7 +51,8 @@ final class Comparison implements AutoCloseable {
                     SettingSteps.ALL,
                     RecordSteps.ALL,
                     FetchSteps.ALL,
-                    GroupSteps.ALL, ShareSteps.ALL,
+                    GroupSteps.ALL,
+                    ShareSteps.ALL,
                     TransactionSteps.ALL,
                     AccessSteps.ALL)
             .flatMap(List::stream)
@@ -72,7 +73,10 @@ final class Comparison implements AutoCloseable {
             "0",
             "group.min.session.timeout.ms",
             "" + GroupSteps.SHORTEST_SESSION_MS,
-            "group.consumer.assignment.interval.ms", "0", "group.share.assignment.interval.ms", "0");
+            "group.consumer.assignment.interval.ms",
+            "0",
+            "group.share.assignment.interval.ms",
+            "0");
 
     /** How often each listed difference has shown. */
     final Multiset<Difference> listed = EnumMultiset.create(Difference.class);

@@ -63,10 +63,16 @@ enum Difference {
     RESTORED_TRANSACTIONS,
 
     // Share groups
-SHARE_ISOLATION, SHARE_SETTINGS, SHARE_DELIVERIES, SHARE_LOCKS, SHARE_SESSIONS,
-SHARE_START_OFFSET(m -> m.at("DescribeShareGroupOffsets.*startOffset$") && m.is("\\d+", "\\d+") && Long.parseLong(m.kafka()) < Long.parseLong(m.walnut())),
+    SHARE_ISOLATION,
+    SHARE_SETTINGS,
+    SHARE_DELIVERIES,
+    SHARE_LOCKS,
+    SHARE_SESSIONS,
+    SHARE_START_OFFSET(m -> m.at("DescribeShareGroupOffsets.*startOffset$")
+            && m.is("\\d+", "\\d+")
+            && Long.parseLong(m.kafka()) < Long.parseLong(m.walnut())),
 
-// Users and ACLs
+    // Users and ACLs
     UNENFORCEABLE_ACLS,
     DESCRIBE_IS_IMPLIED(m -> m.at("CreateTopics.*topicConfigErrorCode$") && m.is("TOPIC_AUTHORIZATION_FAILED", "")),
     DENY_ALWAYS_WINS,

@@ -36,7 +36,10 @@ final class Observation {
             "clientHost",
             "logDir",
             "documentation",
-            "records", "acquiredRecords", "currentLeader", "recordsSizeInBytes");
+            "records",
+            "acquiredRecords",
+            "currentLeader",
+            "recordsSizeInBytes");
 
     /** Of these, only the sign counts. */
     private static final Set<String> AMOUNTS =
