@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.kafka.KafkaCluster;
+import io.walnut.wal.logs.StateVersion;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
@@ -46,6 +48,11 @@ class ReportedSettingsTest {
     static void start(@TempDir Path directory) throws Exception {
         cluster = new KafkaCluster(directory, 3, Map.of("wal.segment-size", "64MiB"));
         admin = cluster.admin(Map.of());
+        // A new cluster is ready shortly before all its nodes have switched to the latest version of the state.
+        Awaitility.await()
+                .atMost(Duration.ofSeconds(30))
+                .until(() -> IntStream.rangeClosed(1, 3)
+                        .allMatch(node -> cluster.metric(node, "walnut_state_version") >= StateVersion.QUEUES));
     }
 
     @AfterAll
