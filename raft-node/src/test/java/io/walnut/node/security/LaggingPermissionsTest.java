@@ -1,6 +1,8 @@
 package io.walnut.node.security;
 
 import static io.walnut.testing.Await.await;
+import static java.util.concurrent.TimeUnit.MINUTES;
+import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.client.ClusterMembers;
@@ -16,7 +18,6 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -31,12 +32,13 @@ class LaggingPermissionsTest {
 
     @Test
     void aFollowerThatCatchesUpDoesNotAnswerByItsOldAcls(@TempDir Path directory) throws Exception {
-
         var barrier = new CompletableFuture<Boolean>();
-        PeerCall.Interceptor delayEntries = (call, next) ->
-                call.request() instanceof AppendEntriesRequestProto append && append.getEntriesCount() > 0
-                        ? entries.thenComposeAsync(_ -> next.handle(call))
-                        : next.handle(call);
+        PeerCall.Interceptor delayEntries = (call, next) -> {
+            if (!call.entries().isEmpty()) {
+                entries.join();
+            }
+            return next.handle(call);
+        };
         PeerCall.Interceptor noteBarrier = (call, next) -> {
             if (call.request() instanceof ReadIndexRequestProto && !entries.isDone()) {
                 barrier.complete(true);
@@ -64,7 +66,7 @@ class LaggingPermissionsTest {
                 }
             });
 
-            entries = new CompletableFuture<>();
+            entries = new CompletableFuture<Boolean>().completeOnTimeout(false, 1, MINUTES);
             var deny = AclEntry.newBuilder()
                     .setPrincipal("User:reader")
                     .setHost("*")
@@ -78,7 +80,7 @@ class LaggingPermissionsTest {
                             AccessServiceGrpc.getChangeAclsMethod(),
                             ChangeAclsRequest.newBuilder().addAdd(deny).build());
             var answer = reader.describeLog(describe);
-            barrier.get();
+            barrier.get(30, SECONDS);
             entries.complete(true);
 
             assertThatThrownBy(answer::get).hasMessageContaining("permissions have changed");
