@@ -215,7 +215,7 @@
 
   <profiles>
     <profile>
-      <!-- Ratis's own tests on our log and transport; with -Dwalnut.ratis.log=stock on theirs, as a control. docs/internals/testing-ratis.md -->
+      <!-- Ratis's own tests on our log and transport; with -Dwalnut.ratis.log=stock on theirs, as a control. docs/internals/testing.md -->
       <id>ratis-suites</id>
       <properties>
         <walnut.ratis.log>ours</walnut.ratis.log>

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the image and runs ChartLifecycleTest, which docs/internals/testing-hosts.md describes. It deletes the namespace walnut-test,
+# Builds the image and runs ChartLifecycleTest, which docs/internals/testing.md describes. It deletes the namespace walnut-test,
 # so give it a cluster for tests.
 # The cluster must run the images of this machine's Docker engine, serve node ports at 127.0.0.1, and have a default storage class.
 # Usage: try-on-cluster.sh KUBECONFIG [VALUES [TESTS]]

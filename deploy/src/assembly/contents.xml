@@ -22,6 +22,7 @@
         <include>CHANGELOG.md</include>
         <include>SECURITY.md</include>
         <include>docs/**</include>
+        <include>chaos-tests/kafka-clients/README.md</include>
         <include>deploy/helm/walnut/**</include>
         <include>client/src/main/proto/**</include>
         <include>client/examples/**</include>

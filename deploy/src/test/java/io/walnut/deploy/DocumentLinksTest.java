@@ -110,8 +110,7 @@ class DocumentLinksTest {
                 }
             }
             String text = Files.readString(file, ISO_8859_1); // this encoding accepts binary files too
-            // The .jsonl files record past runs, and keep the names that the pages had then.
-            if (name.endsWith(".jsonl") || !text.contains("docs/")) {
+            if (!text.contains("docs/")) {
                 continue;
             }
             for (String page : found(MENTION, text)) {

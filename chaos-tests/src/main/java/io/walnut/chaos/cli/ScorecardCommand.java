@@ -51,7 +51,7 @@ final class ScorecardCommand implements Callable<Integer> {
         if (form == Form.JSON) {
             out.println(Output.json(fields(card)));
         } else {
-            out.print(Markdown.of(card, "./walnut chaos scorecard > docs/internals/robustness.md"));
+            out.print(Markdown.of(card));
         }
         out.flush();
         return ExitCode.OK;

@@ -9,20 +9,14 @@ import java.util.stream.Collectors;
 public final class Markdown {
     private Markdown() {}
 
-    /**
-     * Returns the document.
-     *
-     * @param command the command that writes it
-     */
-    public static String of(Scorecard card, String command) {
+    /** Returns the document. */
+    public static String of(Scorecard card) {
         StringBuilder text = new StringBuilder("""
                 # Robustness
 
-                This page shows the totals of %s runs under faults, and of the test suites. Do not edit it:
-                `%s` generates it. The ledger has the details of each [run](../robustness/runs.jsonl),
-                each [planted bug](../robustness/bugs.jsonl) and the [suites](../robustness/suites.jsonl).
+                These are the totals of %s runs under faults, and of the test suites. The ledger has the details of each run.
 
-                """.formatted(number(card.runs()), command));
+                """.formatted(number(card.runs())));
         if (!card.commits().isEmpty()) {
             text.append("Commits that the runs tested: ")
                     .append(String.join(", ", card.commits()))
@@ -36,7 +30,6 @@ public final class Markdown {
         text.append("""
 
                 A run injects up to three faults at once, so the time after a leader was killed includes the effects of other faults.
-                [Performance](../reference/performance.md#the-cluster) has the time of a failover alone.
                 """);
         String missing = card.rows().stream()
                 .filter(row -> !isMeasured(row))

@@ -27,7 +27,10 @@ import org.junit.jupiter.api.io.TempDir;
  * Measures what slow readers, stopped readers and floods cost another client, on three node processes with quotas. Quiet and
  * disturbed phases alternate, so that a change in the machine's speed affects both. A benchmark, not a test: its name keeps it out
  * of the build. {@code -Drow=flood} measures only the rows with that word in their name.
- * docs/reference/performance.md has the command.
+ *
+ * <pre>
+ * mvn -pl chaos-tests -am test -Dsurefire.brief.args= -Dprocesses.jvm.args= -Dtest=IsolationBench -Dsurefire.failIfNoSpecifiedTests=false
+ * </pre>
  */
 class IsolationBench {
     private static final String QUOTA_BYTES = System.getProperty("quota.client-bytes", "2MiB");

@@ -34,7 +34,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Measures a restart, a snapshot, a backup, a clone and a new member with {@code -Dmib=10240} of live records, on node processes. Needs
- * twice that much disk. A benchmark, not a test: its name keeps it out of the build. docs/reference/performance.md has the command.
+ * twice that much disk. A benchmark, not a test: its name keeps it out of the build.
+ *
+ * <pre>
+ * mvn -pl chaos-tests -am package -Dprocesses.jvm.args= -Dtest=LargeNodeBench -Drestarts=9 -Dsurefire.failIfNoSpecifiedTests=false
+ * </pre>
  */
 class LargeNodeBench {
     private static final long MIB = Long.getLong("mib", 10_240);

@@ -52,9 +52,7 @@ class ScorecardTest {
         Scorecard card = Scorecard.of(directory.resolve("ledger"));
 
         assertThat(card.runs()).isEqualTo(2);
-        assertThat(Markdown.of(card, "COMMAND"))
-                .contains("tested: abc.")
-                .containsOnlyOnce("| x | 1 | not investigated |");
+        assertThat(Markdown.of(card)).contains("tested: abc.").containsOnlyOnce("| x | 1 | not investigated |");
         assertThat(now(card, "acknowledged records")).isEqualTo("1,400");
         assertThat(now(card, "records lost")).isEqualTo("3");
         assertThat(now(card, "records duplicated")).isEqualTo("0");
@@ -93,7 +91,7 @@ class ScorecardTest {
         assertThat(card.classes()).hasSize(FaultClass.values().length).allMatch(each -> each.injected() == 0);
         assertThat(now(card, "planted bugs")).isEqualTo("not measured");
         assertThat(now(card, "crash images")).isEqualTo("not measured");
-        String page = Markdown.of(card, "COMMAND");
+        String page = Markdown.of(card);
         assertThat(Arrays.stream(FaultClass.values()).map(FaultClass::text).toList())
                 .allMatch(page::contains);
     }
@@ -121,7 +119,7 @@ class ScorecardTest {
         assertThat(now(card, "planted bugs not tried")).isEqualTo("1");
         assertThat(now(card, "crash images")).isEqualTo("1,500");
         assertThat(now(card, "operations in the longest")).isEqualTo("7");
-        assertThat(Markdown.of(card, "COMMAND"))
+        assertThat(Markdown.of(card))
                 .contains("| planted bugs found; median time | 1 of 4; 20 s |")
                 .contains("Not measured: ")
                 .doesNotContain("goal", "25 of 30", Scorecard.BUGS_FOUND);

@@ -9,7 +9,10 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
  * Skips the tests of Ratis's suites that cannot pass on our log or transport, and reports why. Only the profile {@code
- * ratis-suites} loads this extension. Keep the list in step with docs/internals/testing-ratis.md.
+ * ratis-suites} loads this extension.
+ *
+ * <p>The profile also leaves out two whole suites. TestInstallSnapshotNotificationWithGrpc expects a follower to fetch its snapshot,
+ * whereas Walnut's leader sends it. RaftLogTruncateTests casts the log to Ratis's own class; {@code WalRaftLogTest} covers truncation.
  */
 public final class KnownRatisDifferences implements ExecutionCondition {
     /** What a run must use for a difference to apply. A control with Ratis's own parts runs the test. */

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
  * What the barrier before a linearizable read takes: three members and the load in one JVM, on the leader and on a follower, with
  * nothing else to do and beside appends. A benchmark and no test: its name keeps it out of the build.
  *
- * <pre>{@code mvn -pl raft-node -am test -Dtest=ReadBarrierBench -Dsurefire.failIfNoSpecifiedTests=false}</pre>
+ * <pre>{@code mvn -pl raft-node -am test -Dsurefire.brief.args= -Dtest=ReadBarrierBench -Dsurefire.failIfNoSpecifiedTests=false}</pre>
  */
 class ReadBarrierBench {
     private static final long WARM_UP_SECONDS = 15;

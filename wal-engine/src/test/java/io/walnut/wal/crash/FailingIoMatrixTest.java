@@ -37,7 +37,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
  * Every operation of the storage fails with every error, at every moment and at each of its occurrences, once and permanently.
- * The outcome must be the one in the table of docs/internals/failing-io.md. In every case, acknowledged records are there when
+ * The outcome must be the one in the tables of the resource failing-io.md. In every case, acknowledged records are there when
  * the log is opened again, and a log that claims to be usable is.
  */
 @ExtendWith(QuietLog.class)
@@ -442,12 +442,12 @@ class FailingIoMatrixTest {
         return Scenario.contents(Wal.open(FaultyStorage.of(files), DamagedFile.options(0)));
     }
 
-    /** The tables of docs/internals/failing-io.md: failure, operation and moment, and what comes of it. */
+    /** Reads the tables: failure, operation and moment, and what comes of it. */
     private static Map<String, String> document() throws IOException {
         Map<String, String> cells = new LinkedHashMap<>();
         List<String> head = List.of();
         String table = "";
-        for (String line : Files.readAllLines(Path.of("..", "docs", "internals/failing-io.md"))) {
+        for (String line : Files.readAllLines(Path.of("src/test/resources/failing-io.md"))) {
             List<String> columns =
                     Arrays.stream(line.split("\\|", -1)).map(String::strip).toList();
             if (line.startsWith("| by ")) {

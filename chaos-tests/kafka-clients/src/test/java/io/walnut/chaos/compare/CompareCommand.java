@@ -25,7 +25,7 @@ import picocli.CommandLine.Option;
 /** The program behind the script {@code compare}. It exits with 1 if a row has failed, and with 2 after any other error. */
 @Command(
         name = "compare",
-        description = "Measures Walnut and Kafka in turn. See docs/reference/performance.md.",
+        description = "Measures Walnut and Kafka in turn. See chaos-tests/kafka-clients/README.md.",
         showDefaultValues = true,
         sortOptions = false)
 public final class CompareCommand implements Callable<Integer> {

@@ -43,7 +43,7 @@ final class ComparisonReport {
         var text = new StringBuilder("# Walnut and Kafka\n\n");
         all.stream().map(RowMeasurement::setup).distinct().forEach(setup -> text.append("- " + setup + "\n"));
         systems.forEach(system -> text.append("- `" + system + "` is " + system.description + ".\n"));
-        text.append("- docs/reference/performance.md explains the workloads and the warnings.\n");
+        text.append("- chaos-tests/kafka-clients/README.md explains the workloads and the warnings.\n");
         figures(text);
         ratios(text);
         processorTime(text);

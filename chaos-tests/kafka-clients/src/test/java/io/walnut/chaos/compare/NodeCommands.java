@@ -26,7 +26,7 @@ record NodeCommands(List<ProcessBuilder> nodes, String kafkaEndpoints, String na
     /** A compiler thread that ended would take its processor time out of {@code /proc}. */
     private static final String KEEP_COMPILER_THREADS = "-XX:-UseDynamicNumberOfCompilerThreads";
 
-    /** docs/reference/performance.md gives the reason for each setting that is not Kafka's default. */
+    /** chaos-tests/kafka-clients/README.md gives the reason for each setting that is not Kafka's default. */
     private static final String KAFKA_SETTINGS = """
             process.roles=broker,controller
             controller.listener.names=CONTROLLER

@@ -1,5 +1,5 @@
 /**
- * Compares Walnut with Kafka; docs/reference/performance.md has the method. It is among the tests, so that Kafka's server stays out of
+ * Compares Walnut with Kafka; chaos-tests/kafka-clients/README.md has the method. It is among the tests, so that Kafka's server stays out of
  * everything that is published.
  *
  * <pre>

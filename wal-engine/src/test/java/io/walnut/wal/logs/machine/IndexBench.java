@@ -23,7 +23,14 @@ import java.util.stream.Stream;
 
 /**
  * Feeds the index of named logs directly, without a WAL, and prints what it costs at each power of ten. Times are the
- * processor time of its only thread. See docs/reference/performance.md.
+ * processor time of its only thread.
+ *
+ * <pre>
+ * mvn -q -pl wal-engine test-compile dependency:build-classpath -Dmdep.outputFile=target/classpath
+ * java -Xmx512m -Xmn128m -XX:+UseSerialGC -XX:MarkSweepDeadRatio=0 \
+ *   -cp "wal-engine/target/classes:wal-engine/target/test-classes:$(cat wal-engine/target/classpath)" \
+ *   io.walnut.wal.logs.machine.IndexBench DIR 1000000000 100000
+ * </pre>
  *
  * <p>Arguments: an empty directory, the number of batches, and the number of logs.
  */

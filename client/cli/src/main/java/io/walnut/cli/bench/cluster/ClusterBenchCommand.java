@@ -37,6 +37,24 @@ import picocli.CommandLine.Spec;
             "Start three nodes on this machine and measure latency, throughput, reads, failover and idle CPU. If fio is"
                     + " installed, it measures the disk first.",
             "Takes about three minutes. The nodes and their files are removed afterwards, also after Ctrl-C."
+        },
+        footer = {
+            "%nEach row is measured in three windows. Records have 1 KiB unless noted. Latencies leave out the delay "
+                    + "of records that a stalled client has not sent yet. The command stops if less than 1 GB of disk is free. "
+                    + "After a failure, it reports the results so far, keeps the nodes' output and exits with 1.",
+            "%nRows, and their figures:",
+            "  latency (p50): one client with one append in flight.",
+            "  clients (rate): 16 clients, each with one append in flight.",
+            "  idle (n1, n2, n3): the CPU use of each node without load.",
+            "  saturated-1k, saturated-100 (rate): up to 32,768 records in flight.",
+            "  half-load (p99): single appends beside half the rate of saturated-1k.",
+            "  read (rate): one client reads up to a million records, repeatedly.",
+            "  catch-up (p50, rate): the results of latency and saturated-1k beside such a reader, divided by those "
+                    + "without it. p50-reader and rate-reader are the reader's speed.",
+            "  failover (time): from kill -9 of the leader until a later record is acknowledged. A client appends "
+                    + "every 5 ms.",
+            "%nThe JSON object has machine, fio_writes_per_s, notes, heap, tls, warm_up_s, row_warm_up_s, window_s and"
+                    + " figures. Each figure has row, figure, workload, unit, median, min, max and windows."
         })
 public final class ClusterBenchCommand implements Callable<Integer> {
     private static final int MAX_SECONDS = 86_400;

@@ -38,7 +38,7 @@ import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
 
-/** Fills one node and measures it at each stop of {@code bench soak}. docs/reference/cli.md states the method. Not thread-safe. */
+/** Fills one node and measures it at each stop of {@code bench soak}. The command's help states the method. Not thread-safe. */
 final class SoakBench implements AutoCloseable {
     /** Takes the appends that are timed, so that the other logs have exactly the planned number of records. */
     private static final String PROBE_LOG = "probe";

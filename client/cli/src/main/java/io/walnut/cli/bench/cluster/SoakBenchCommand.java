@@ -36,6 +36,32 @@ import picocli.CommandLine.Spec;
             "Start one node on this machine, fill it with appends of one record each, and measure how its heap, restarts,"
                     + " snapshots and reads depend on the number of records. Then measure the cost of idle tails, the disk space of single and mixed appends, and the throughput.",
             "Can take an hour. The node and its files are removed afterwards, also after Ctrl-C."
+        },
+        footer = {
+            "%nThe command stops if less than 1 GB of disk is free. After a failure, it reports the results so far, "
+                    + "keeps the node's output and exits with 1. The JSON object has machine, notes, empty_heap_mb, "
+                    + "replayed_records, heap, logs, record_bytes, offline, and the following parts.",
+            "%nstops has these figures for each number of records:",
+            "  heap_mb: the live heap, minus that of the empty node. Needs jcmd.",
+            "  disk_mb, descriptors: the data directory; open files after the reads.",
+            "  first_read_ms, warm_read_ms: the median of 2,000 linearizable reads at random offsets, and of the same "
+                    + "reads again.",
+            "  snapshot_append_ms: the slowest append during three snapshots.",
+            "  snapshot_pause_ms: the longest pause in applying since the last stop.",
+            "  restart_s: from kill -9 to the next acknowledgement, as the median of three. The node replays "
+                    + "replayed_records appends from the page cache.",
+            "%nidle_tails has tails, cpu_percent_with and cpu_percent_without: the node's share of a core at 100 "
+                    + "appends a second, with and without the idle tails.",
+            "%nspace comes from a second node. A client makes --singles appends, and then a quarter as many atomic "
+                    + "appends of 49 records of 1 KiB to four logs: without limits, with --max-bytes, with --keep-local, and "
+                    + "compacted. The command compacts and cleans eight times.",
+            "  single_sealed_bytes, single_backup_bytes: the size of a single append after cleaning, and in a backup "
+                    + "before it.",
+            "  disk_per_live: the sealed bytes of the four logs, per live byte.",
+            "  rewritten_per_appended, rewritten_per_live: what the cleaner wrote.",
+            "%nthroughput comes from a third node, with records of 1 KiB:",
+            "  saturated_records_per_s: one client appends batches to one log.",
+            "  partitioned_records_per_s: 16 clients append single records to 1,000 logs, 32 to each in turn."
         })
 public final class SoakBenchCommand implements Callable<Integer> {
     private static final Pattern COUNT = Pattern.compile("([1-9]\\d{0,11})([kM]?)");

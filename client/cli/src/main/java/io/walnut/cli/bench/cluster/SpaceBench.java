@@ -21,7 +21,7 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Measures, for {@code bench soak}, what real appends take on a node's disk. docs/reference/cli.md states the method. */
+/** Measures, for {@code bench soak}, what real appends take on a node's disk. The command's help states the method. */
 final class SpaceBench {
     private static final String SINGLE = "single";
     private static final List<String> MIXED = List.of("forever", "retained", "archived", "compacted");

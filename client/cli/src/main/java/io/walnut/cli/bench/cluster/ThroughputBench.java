@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.util.concurrent.ExecutionException;
 import java.util.function.IntFunction;
 
-/** Measures, for {@code bench soak}, how many records a node accepts. docs/reference/cli.md states the method. */
+/** Measures, for {@code bench soak}, how many records a node accepts. The command's help states the method. */
 record ThroughputBench(LocalCluster cluster, Duration window) {
     static final int PARTITIONS = 1_000;
     static final long NEEDED_BYTES = 4_000_000_000L;

@@ -4,7 +4,7 @@ import io.walnut.wal.Compression;
 import io.walnut.wal.WalOptions.Verification;
 import java.util.List;
 
-/** The rows of the table in {@code docs/reference/performance.md}. */
+/** The rows that {@code wal bench} measures. */
 final class Rows {
     private static final int KIB = 1024;
     private static final long NANOS_PER_S = 1_000_000_000;

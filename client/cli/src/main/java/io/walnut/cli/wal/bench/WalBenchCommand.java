@@ -35,10 +35,19 @@ import picocli.CommandLine.Spec;
         name = "bench",
         mixinStandardHelpOptions = true,
         description = {
-            "Measure the write-ahead log without a cluster, row by row as in docs/reference/performance.md. If fio is installed, it"
+            "Measure the write-ahead log without a cluster, with one row for each workload. If fio is installed, it"
                     + " measures the same disk alongside.",
             "Ctrl-C stops early: it prints the current row with the results so far and removes the files.",
             "Exit code 1: a row could not be measured."
+        },
+        footer = {
+            "%nEach figure is the median of the rounds. A writer starts an operation when its previous one has ended, "
+                    + "so a pause shows in only one latency per writer. In the rows A4, A5, A11 and A13, appends do not wait for"
+                    + " the disk. In A14, the latency covers only the call that submits a batch. A12 measures heap sizes.",
+            "%nThe ratio divides a row's throughput by that of a reference: fio for durable appends, CRC32C in memory "
+                    + "for scans, and the same log without compression for A11.",
+            "%nWith --output json or jsonl, each row is an object with row, workload, backend, ops_per_s, bytes_per_s,"
+                    + " p50_us, p99_us, p999_us, allocated_bytes_per_op, reference and ratio."
         })
 public final class WalBenchCommand implements Callable<Integer>, PrintingCommand {
     private static final long CLEAN_UP_SECONDS = 60;

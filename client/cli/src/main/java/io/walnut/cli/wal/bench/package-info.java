@@ -1,4 +1,4 @@
-/** {@code walnut wal bench}: benchmarks of the engine and of alternatives to it. The rows are those of {@code docs/reference/performance.md}. */
+/** {@code walnut wal bench}: benchmarks of the engine and of alternatives to it. */
 @NullMarked
 package io.walnut.cli.wal.bench;
 
