@@ -54,6 +54,9 @@ class MonitoringTest {
         client = cluster.client().build();
         client.createLog("log");
         client.append("log", RECORD);
+        client.createLog("jobs");
+        var _ = client.queue("jobs", "workers").create();
+        await("the queue is measured", () -> cluster.scrape(cluster.leader()).contains("walnut_queue_locked_jobs{"));
         await(
                 "all nodes have a snapshot",
                 () -> IntStream.rangeClosed(1, 3).allMatch(n -> cluster.value(n, "walnut_snapshot_size_bytes") > 0));

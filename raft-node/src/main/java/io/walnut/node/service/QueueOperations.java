@@ -172,12 +172,13 @@ public final class QueueOperations {
         return replica.queues().offset(log.id(), queue).orElse(0L);
     }
 
-    /** Returns the logs of a queue at the leader, after it has been extended to new partitions. */
+    /** Returns the logs of a queue for a take at the leader, after it has been extended to new partitions. */
     List<LogInfo> open(CallContext call, String name, String queue) throws ServiceException {
         ArgumentChecks.checkCursorName(queue);
         authorizeName(call, ServiceOperation.MOVE_CURSOR, queue);
-        List<LogInfo> found =
-                lookup.logs(call, ServiceOperation.MOVE_CURSOR, lookup.resolveAtLeader(call, TopicName.of(name)));
+        LogSeries series = lookup.resolveAtLeader(call, TopicName.of(name));
+        LogCatalog.authorize(call, ServiceOperation.READ, series, 0);
+        List<LogInfo> found = lookup.logs(call, ServiceOperation.MOVE_CURSOR, series);
         if (settings(found.getFirst(), queue).isEmpty()) {
             lookup.catchUp(call, "does not know queue '" + queue + "'");
         }

@@ -140,6 +140,8 @@ class RestPermissionsTest {
                     case SETTLE_JOBS -> "?queue=q&receipt=1-0-0000000000000001";
                     default -> "";
                 };
+        // The receipt is made up, so its lock is lost.
+        List<Integer> notRefused = route == RestRoute.SETTLE_JOBS ? List.of(409) : List.of(200, 204, 404, 416);
         for (RestCalls node : nodes) {
             node.send(route.method, target, "").expect(401, "unauthenticated");
             node.send(route.method, target, "", as("stranger")).expect(403, "permission_denied");
@@ -148,7 +150,7 @@ class RestPermissionsTest {
                                 .response()
                                 .statusCode())
                         .as(verb)
-                        .isIn(allowed.contains(verb) ? List.of(200, 204, 404, 416) : List.of(403));
+                        .isIn(allowed.contains(verb) ? notRefused : List.of(403));
                 if (route.namesLog()) {
                     node.send(route.method, target.replace("own", "other"), body, as(verb))
                             .expect(403);
