@@ -144,10 +144,29 @@ public final class SystemCallFault extends NamedFault {
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                 .start();
         tracers.put(node, tracer);
+        if (!fails()) {
+            Thread.ofVirtual().start(() -> releaseWhenKilled(tracer, pid.getAsLong()));
+        }
         try {
             return awaitAlteredCall(tracer, trace);
         } finally {
             Files.delete(trace); // strace continues to write to the deleted file
+        }
+    }
+
+    /** Another fault may kill the node. strace would keep its last thread from ending until the delay is over. */
+    private static void releaseWhenKilled(Process tracer, long pid) {
+        try {
+            while (!tracer.waitFor(CHECK_EVERY_MS, TimeUnit.MILLISECONDS)) {
+                String stat = Files.readString(Path.of("/proc/" + pid + "/stat"), StandardCharsets.ISO_8859_1);
+                if (stat.startsWith("Z", stat.lastIndexOf(')') + 2)) { // its first thread has ended
+                    tracer.destroyForcibly();
+                }
+            }
+        } catch (IOException e) {
+            // The process is gone, so strace ends by itself.
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 
