@@ -3,7 +3,6 @@ package io.walnut.node.service;
 import com.google.common.util.concurrent.RateLimiter;
 import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.batch.RecordPage;
-import io.walnut.node.batch.RecordPage.Run;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.task.Environment;
