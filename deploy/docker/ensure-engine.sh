@@ -5,6 +5,12 @@ set -uo pipefail
 
 say() { printf '[docker] %s\n' "$*"; }
 
+# A killed engine leaves its pid files behind. If another process has the id by now, dockerd would take it for the old one.
+remove_if_stale() { # pid-file program
+  [ -e "$1" ] || return 0
+  [ "$(cat "/proc/$(cat "$1")/comm" 2>/dev/null)" = "$2" ] || rm -f "$1"
+}
+
 if docker info >/dev/null 2>&1; then
   say "an engine answers: $(docker version --format '{{.Server.Version}}')"
   exit 0
@@ -19,7 +25,8 @@ if ! command -v dockerd >/dev/null || ! command -v iptables >/dev/null || ! comm
   apt-get install -y -q --no-install-recommends docker.io iptables debootstrap >/dev/null || exit 1
 fi
 say "starting dockerd (log: /var/log/dockerd.log)"
-rm -f /var/run/docker.pid
+remove_if_stale /var/run/docker.pid dockerd
+remove_if_stale /var/run/docker/containerd/containerd.pid containerd
 setsid dockerd >/var/log/dockerd.log 2>&1 </dev/null &
 for _ in $(seq 60); do
   if docker info >/dev/null 2>&1; then
