@@ -24,6 +24,18 @@ import java.util.function.Consumer;
 public final class KafkaProtocol implements KafkaModule {
     @Override
     public void start(NodeParts node, Consumer<AutoCloseable> opened) throws IOException {
+        try {
+            open(node, opened);
+        } catch (LinkageError e) {
+            String found = KafkaLibraries.found();
+            if (found.equals(KafkaLibraries.VERSION)) {
+                throw e;
+            }
+            throw KafkaLibraries.mismatch(found, e);
+        }
+    }
+
+    private static void open(NodeParts node, Consumer<AutoCloseable> opened) throws IOException {
         Topics topics = new Topics(node.service(), node.config());
         Brokers brokers = new Brokers(node.cluster(), node.config());
         opened.accept(brokers);
