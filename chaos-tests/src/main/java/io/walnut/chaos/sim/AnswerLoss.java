@@ -25,12 +25,14 @@ final class AnswerLoss {
         }
     };
 
+    private final String name;
     private final Pattern names;
     private final @Nullable String cursor;
     private final Map<Long, Long> before = new HashMap<>();
 
     /** @param cursor null to wait for records */
     AnswerLoss(LogView leader, String name, @Nullable String cursor) {
+        this.name = name;
         this.names = Pattern.compile(Pattern.quote(name) + "(/[0-9]+)?");
         this.cursor = cursor;
         leader.list(name, "", leader.size() + 1).forEach(log -> before.put(log.id(), progress(leader, log)));
@@ -46,7 +48,7 @@ final class AnswerLoss {
     }
 
     boolean awaitsTheSameAs(AnswerLoss other) {
-        return names.pattern().equals(other.names.pattern()) && Objects.equals(cursor, other.cursor);
+        return name.equals(other.name) && Objects.equals(cursor, other.cursor);
     }
 
     private long progress(LogView logs, LogInfo log) {
@@ -59,5 +61,10 @@ final class AnswerLoss {
                 + Math.min(
                         log.endOffset(),
                         logs.pages().index().stableOffset(log.id()).orElse(Long.MAX_VALUE));
+    }
+
+    @Override
+    public String toString() {
+        return "log '" + name + "'" + (cursor == null ? "" : " and cursor '" + cursor + "'");
     }
 }

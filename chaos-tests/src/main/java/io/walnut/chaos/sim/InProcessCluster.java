@@ -271,6 +271,10 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
         answerLosses.add(loss);
     }
 
+    List<AnswerLoss> waitingAnswerLosses() {
+        return answerLosses.stream().filter(loss -> !loss.happened.isDone()).toList();
+    }
+
     /** The answer may go through any node, because followers forward requests. */
     private void applied(LogView leader, LogInfo changed) {
         for (AnswerLoss loss : answerLosses) {

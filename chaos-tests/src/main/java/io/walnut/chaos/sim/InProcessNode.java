@@ -120,7 +120,7 @@ final class InProcessNode implements AutoCloseable {
             return Optional.of(config.nodeId() + " has failed: " + cause);
         }
         if (node == null) {
-            return Optional.of(config.nodeId() + " is not running");
+            return Optional.of(config.nodeId() + " is not running; start it first");
         }
         Health health = node.health();
         return health.ready() ? Optional.empty() : Optional.of(config.nodeId() + ": " + health.reason());

@@ -253,6 +253,8 @@ public final class SimCluster implements AutoCloseable {
         requireOpen();
         Map<Link, Trouble> all = new HashMap<>(troubles.getOrDefault(cause, Map.of()));
         links.forEach(link -> all.put(link, trouble));
+        // A node's messages to itself use no network, so a loop may cut a node from all nodes.
+        nodes().forEach(node -> all.remove(new Link(node, node)));
         cluster.set(cause, all);
         troubles.put(cause, all);
     }
@@ -316,7 +318,7 @@ public final class SimCluster implements AutoCloseable {
      * the connections of all clients break, in every protocol. Clients can connect again at once.
      *
      * @param log the name of a log, a partitioned log or a Kafka topic, which need not exist yet
-     * @return completes when the answer is lost; cancel it to withdraw the fault
+     * @return completes when the answer is lost; cancel it to withdraw the fault. If neither has happened, {@link #close} fails
      */
     public Future<Void> loseNextAnswer(String log) {
         return loseAnswer(log, null);
@@ -475,11 +477,11 @@ public final class SimCluster implements AutoCloseable {
         return leader.isReadyLeader() && leader.term() == term;
     }
 
-    private static void awaitTrue(String problem, BooleanSupplier condition) {
+    private void awaitTrue(String problem, BooleanSupplier condition) {
         var _ = await(problem, () -> Optional.of(condition).filter(BooleanSupplier::getAsBoolean));
     }
 
-    private static <T> T await(String problem, Supplier<Optional<T>> look) {
+    private <T> T await(String problem, Supplier<Optional<T>> look) {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (true) {
             Optional<T> found = look.get();
@@ -487,7 +489,7 @@ public final class SimCluster implements AutoCloseable {
                 return found.get();
             }
             if (System.nanoTime() - deadline > 0) {
-                throw new IllegalStateException(problem + " within " + TIMEOUT.toSeconds() + " s");
+                throw new IllegalStateException(problem + " within " + TIMEOUT.toSeconds() + " s (seed " + seed + ")");
             }
             sleep();
         }
@@ -506,13 +508,18 @@ public final class SimCluster implements AutoCloseable {
         }
     }
 
-    /** Closes the clients and nodes, and deletes their data. */
+    /**
+     * Closes the clients and nodes, and deletes their data.
+     *
+     * @throws IllegalStateException after closing, if {@link #loseNextAnswer} still waits, because the test has then run without its fault
+     */
     @Override
     public synchronized void close() {
         if (closed) {
             return;
         }
         closed = true;
+        List<AnswerLoss> waiting = cluster.waitingAnswerLosses();
         clients.forEach(Walnut::close);
         try {
             cluster.close();
@@ -520,5 +527,9 @@ public final class SimCluster implements AutoCloseable {
             throw new UncheckedIOException(e);
         }
         remove(directory);
+        if (!waiting.isEmpty()) {
+            throw new IllegalStateException("no answer was lost for " + waiting
+                    + "; check the names that were passed to loseNextAnswer, or cancel its future");
+        }
     }
 }

@@ -157,6 +157,21 @@ class SimClusterTest {
     }
 
     @Test
+    void aNodeCannotBeCutFromItself() {
+        cluster.nodes().forEach(node -> cluster.cut(node, node));
+        cluster.advanceTime(Duration.ZERO);
+        append("still connected");
+    }
+
+    @Test
+    void closingReportsAnAnswerThatWasNeverLost() {
+        SimCluster single = SimCluster.start(1, 1);
+        var _ = single.loseNextAnswer("ordres");
+        single.loseNextAnswer("withdrawn").cancel(false);
+        assertThatThrownBy(single::close).hasMessageStartingWith("no answer was lost for [log 'ordres'];");
+    }
+
+    @Test
     void aClusterThatCannotBeMadeSaysWhatIsExpected(@TempDir Path directory) throws Exception {
         assertThatThrownBy(() -> SimCluster.start(0, 1)).hasMessageContaining("1 to 9 nodes, not 0");
         assertThatThrownBy(() -> SimCluster.start(1, 1, Map.of("raft.election-timeot", "1s")))
