@@ -16,6 +16,9 @@ enum Difference {
             && (m.walnut().equals("INVALID_REQUEST") || m.is("INVALID_REQUEST", ""))
             && m.asks("(?i)(name='[^']*'|topicId=\\w*[B-Zb-z]\\w*|s\\d+-[a-z ]+).*\\1")),
     ORDER_OF_CHECKS(m -> m.is("UNKNOWN_SERVER_ERROR", Difference.MALFORMED + "|" + Difference.REFUSED)
+            // Kafka answers for a topic without a name or an id under the empty name, and Walnut under none.
+            || (m.asks("MetadataRequestTopic\\(topicId=A+, name=null")
+                    && (m.is("UNKNOWN_SERVER_ERROR", "") || m.is("", "UNKNOWN_TOPIC_ID")))
             || m.is(Difference.REFUSED, Difference.MALFORMED)
             || m.is(Difference.MALFORMED, Difference.REFUSED)
             || (m.at("CreatePartitions") && m.is("TOPIC_AUTHORIZATION_FAILED", "UNKNOWN_TOPIC_OR_PARTITION"))),
