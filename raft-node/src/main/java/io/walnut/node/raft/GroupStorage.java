@@ -118,7 +118,7 @@ public final class GroupStorage implements StateStorage {
                     seam -> WalRaftLog.create(seam, storage, server.getProperties(), opened, snapshots, damage));
             log = (WalRaftLog) division.getRaftLog();
             onLogInstalled.accept(division);
-            opened.bypassPageCacheWhile(() -> !division.getInfo().isLeader());
+            opened.bypassPageCacheWhile(log()::tryBypassPageCache);
         } catch (IOException | RuntimeException e) {
             opened.close();
             throw e;
@@ -187,7 +187,8 @@ public final class GroupStorage implements StateStorage {
      * @throws IOException if the entry cannot be read or has no command
      */
     ByteBuffer readCommand(long lsn, @Nullable Consumer<Runnable> release) throws IOException {
-        ByteBuffer entry = damage.readOrRecord(
+        Optional<ByteBuffer> recent = copyIfBypassed(lsn, 0, Integer.MAX_VALUE);
+        ByteBuffer entry = recent.isPresent() ? recent.get() : damage.readOrRecord(
                 lsn, () -> release == null ? wal().read(lsn).payload() : wal().borrow(lsn, release));
         if (!entry.hasRemaining()) {
             throw new AcceptedLossException(lsn);
@@ -196,6 +197,16 @@ public final class GroupStorage implements StateStorage {
                 EntryBytes.command(entry).orElseThrow(() -> new IOException("entry " + lsn + " has no command"));
         sharedEntries.learn(lsn, entry, command);
         return command;
+    }
+
+    private Optional<ByteBuffer> copyIfBypassed(long lsn, int position, int maxLength) {
+        WalRaftLog open = log;
+        return open == null ? Optional.empty() : open.copyIfBypassed(lsn, position, maxLength);
+    }
+
+    private Optional<ByteBuffer> readPart(long lsn, int position, int length) throws WalException {
+        Optional<ByteBuffer> recent = copyIfBypassed(lsn, position, length);
+        return recent.isPresent() ? recent : wal().readUnverified(lsn, position, length);
     }
 
     /** Returns a source of batches that works like {@link #readCommand}, but reads only a part of an entry where it can. */
@@ -209,7 +220,7 @@ public final class GroupStorage implements StateStorage {
             @Override
             public @Nullable AppendItem readBatch(long logId, BatchLocation location) throws IOException {
                 try {
-                    return sharedEntries.read(wal(), logId, location);
+                    return sharedEntries.read(GroupStorage.this::readPart, logId, location);
                 } catch (WalException e) {
                     return null; // reading the whole entry reports the cause, and records any damage
                 }

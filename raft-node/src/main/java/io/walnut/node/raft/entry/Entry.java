@@ -23,7 +23,7 @@ public final class Entry implements AutoCloseable {
     private final LogEntryBodyCase kind;
     private final ByteBuffer bytes;
     private final RefCount memory;
-    private final @Nullable LogEntryProto source;
+    private volatile @Nullable LogEntryProto source;
 
     private Entry(ByteBuffer bytes, RefCount memory, @Nullable LogEntryProto source) {
         long parsedTerm = 0;
@@ -107,7 +107,13 @@ public final class Entry implements AutoCloseable {
 
     /** Returns an object that stays valid after the release. */
     public LogEntryProto parse() throws IOException {
-        return source != null ? source : LogEntryProto.parseFrom(bytes());
+        LogEntryProto parsed = source;
+        return parsed != null ? parsed : LogEntryProto.parseFrom(bytes());
+    }
+
+    /** Frees the heap that the parsed form takes, if the entry was made from one. */
+    public void forgetParsed() {
+        source = null;
     }
 
     /** Returns copies on the heap, which need no release. */

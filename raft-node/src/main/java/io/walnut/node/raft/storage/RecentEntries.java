@@ -1,29 +1,38 @@
 package io.walnut.node.raft.storage;
 
 import io.walnut.node.raft.entry.Entry;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cache of the newest entries, bounded in bytes and number. A leader's appenders and the thread that applies entries read
- * from it. It always holds the newest entry, whatever its size. One thread at a time writes; any thread reads without a lock.
+ * A cache of the newest entries, bounded in bytes and number. A leader's appenders, the thread that applies entries and the readers of a busy
+ * member read from it. It always holds the newest entry, whatever its size. One thread at a time writes; any thread reads without a lock.
  */
 final class RecentEntries {
-    private static final long SPARE_BYTES = 1 << 20;
-    private static final int SPARE_ENTRIES = 128;
+    /** Small entries are in the page cache, so more of them would only burden the garbage collector. */
+    static final int MAX_APPLIED_ENTRIES = 2048;
 
     private final AtomicReferenceArray<@Nullable Entry> slots;
     private final int mask;
     private volatile long applied = -1;
     private final long maxBytes;
+    private final long maxAppliedBytes;
 
     // Owned by the writer. Invariant: exactly the entries in [first, end) are held.
     private long first;
     private long end;
     private long bytes;
+    /** The entries before this one have lost their parsed form. */
+    private long firstParsed;
 
-    /** @param capacity a power of two */
-    RecentEntries(int capacity, long maxBytes, long firstIndex) {
+    /**
+     * @param capacity a power of two
+     * @param maxBytes above this size, the oldest entry is dropped if it has not been applied
+     * @param maxAppliedBytes the same if it has been applied
+     */
+    RecentEntries(int capacity, long maxBytes, long maxAppliedBytes, long firstIndex) {
+        this.maxAppliedBytes = maxAppliedBytes;
         this.slots = new AtomicReferenceArray<>(capacity);
         this.mask = capacity - 1;
         this.maxBytes = maxBytes;
@@ -35,9 +44,10 @@ final class RecentEntries {
     void put(Entry entry) {
         long index = entry.index();
         bytes += entry.size();
-        while (first < index && (bytes > maxBytes || index - first > mask || isSpare(index))) {
+        while (first < index && isOverLimit(index)) {
             drop(first++);
         }
+        forgetParsedUpTo(Math.min(applied, index - 1));
         slots.set((int) index & mask, entry.retain());
         end = index + 1;
     }
@@ -47,12 +57,17 @@ final class RecentEntries {
         applied = index;
     }
 
-    /**
-     * Only a few applied entries are kept, for slower followers. A leader's entries also keep their parsed form, which the
-     * garbage collector copies while all threads wait.
-     */
-    private boolean isSpare(long newest) {
-        return first <= applied && (bytes > SPARE_BYTES || newest - first > SPARE_ENTRIES);
+    private boolean isOverLimit(long newest) {
+        return first <= applied
+                ? bytes > maxAppliedBytes || newest - first > Math.min(mask, MAX_APPLIED_ENTRIES)
+                : bytes > maxBytes || newest - first > mask;
+    }
+
+    /** A leader's entries also have a parsed form, which the garbage collector copies while all threads wait. */
+    private void forgetParsedUpTo(long last) {
+        for (firstParsed = Math.max(firstParsed, first); firstParsed <= last; firstParsed++) {
+            Objects.requireNonNull(slots.get((int) firstParsed & mask)).forgetParsed();
+        }
     }
 
     /** Forgets the entries from {@code index} on; the next put is at {@code index}. */
@@ -72,6 +87,7 @@ final class RecentEntries {
         }
         first = index;
         end = index;
+        firstParsed = index;
     }
 
     /** The caller must release the result. */

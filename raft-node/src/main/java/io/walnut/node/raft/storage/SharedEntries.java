@@ -9,6 +9,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,11 @@ public final class SharedEntries {
     private static final int MIN_ENTRY_BYTES = 16 << 10;
     private static final int MIN_LOGS = 4;
     private static final int LAYOUT_OVERHEAD_BYTES = 160;
+
+    /** Reads a part of an entry, like {@link Wal#readUnverified}. */
+    public interface Parts {
+        Optional<ByteBuffer> readUnverified(long lsn, int position, int length) throws IOException;
+    }
 
     /** Each array has one element per batch. */
     @SuppressWarnings("ArrayRecordComponent")
@@ -85,13 +91,13 @@ public final class SharedEntries {
     }
 
     /** Returns a batch without its producer and conditions, or null if its entry is unknown or its bytes are wrong. */
-    public @Nullable AppendItem read(Wal wal, long logId, BatchLocation batch) throws IOException {
+    public @Nullable AppendItem read(Parts parts, long logId, BatchLocation batch) throws IOException {
         Layout layout = get(batch.lsn());
         int slot = batch.slot();
         if (layout == null || slot >= layout.positions.length || layout.lengths[slot] == 0) {
             return null;
         }
-        return wal.readUnverified(batch.lsn(), layout.positions[slot], layout.lengths[slot])
+        return parts.readUnverified(batch.lsn(), layout.positions[slot], layout.lengths[slot])
                 .filter(found -> checksum(logId, batch.count(), found) == layout.checksums[slot])
                 .map(found -> new AppendItem(logId, 0, 0, 0, batch.count(), layout.writerChecksums[slot], found))
                 .orElse(null);

@@ -14,6 +14,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.LongSupplier;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.LogEntryHeader;
@@ -32,6 +34,7 @@ final class VisibleEntries {
     private static final int RECENT_TAGS = 1 << 16;
     private static final int RECENT_ENTRIES = 1 << 16;
     private static final long RECENT_BYTES = 32L << 20;
+    private static final long RECENT_APPLIED_BYTES = Math.min(Runtime.getRuntime().maxMemory() / 32, 256L << 20);
 
     /**
      * The visible range {@code first..last}, which is empty if {@code first > last}.
@@ -48,10 +51,12 @@ final class VisibleEntries {
     private final Wal wal;
     final Damage damage;
     private final RecentTags tags = new RecentTags(RECENT_TAGS, 0);
-    private final RecentEntries recent = new RecentEntries(RECENT_ENTRIES, RECENT_BYTES, 0);
+    private final RecentEntries recent = new RecentEntries(RECENT_ENTRIES, RECENT_BYTES, RECENT_APPLIED_BYTES, 0);
+    final PageCacheBypass bypass;
     private volatile Bounds bounds = new Bounds(0, RaftLog.INVALID_LOG_INDEX, null);
 
-    VisibleEntries(String name, Wal wal, Damage damage) {
+    VisibleEntries(String name, Wal wal, Damage damage, LongSupplier nanoClock) {
+        this.bypass = new PageCacheBypass(nanoClock);
         this.name = name;
         this.wal = wal;
         this.damage = damage;
@@ -158,6 +163,27 @@ final class VisibleEntries {
         return recent.get(index);
     }
 
+    private @Nullable Entry cachedForReader(long index) {
+        Entry entry = recent.get(index);
+        if (entry == null) {
+            bypass.missed();
+        }
+        return entry;
+    }
+
+    /** See {@link WalRaftLog#copyIfBypassed}. */
+    Optional<ByteBuffer> copyIfBypassed(long index, int position, int maxLength) {
+        try (Entry entry = cachedForReader(index)) {
+            if (entry == null || !bypass.isActive() || position > entry.size()) {
+                return Optional.empty();
+            }
+            // A view would let slow readers hold any amount of pooled memory.
+            byte[] copy = new byte[Math.min(maxLength, entry.size() - position)];
+            entry.bytes().get(position, copy);
+            return Optional.of(ByteBuffer.wrap(copy));
+        }
+    }
+
     /** See {@link RecentEntries#applied}. */
     void applied(long index) {
         recent.applied(index);
@@ -178,10 +204,7 @@ final class VisibleEntries {
      */
     @Nullable
     Entry serialized(long index, boolean committed) throws IOException {
-        Entry entry = recent.get(index);
-        return entry != null
-                ? entry
-                : ifStored(index, () -> damage.readOrRecord(index, () -> stored(index, committed)));
+        Entry entry = cachedForReader(index); return entry != null ? entry : ifStored(index, () -> damage.readOrRecord(index, () -> stored(index, committed)));
     }
 
     private Entry stored(long index, boolean mapped) throws WalException {

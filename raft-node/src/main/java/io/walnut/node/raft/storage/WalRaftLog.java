@@ -21,6 +21,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
@@ -103,7 +104,7 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
             Damage damage,
             Environment environment) {
         super(division.memberId(), division.snapshotIndex(), properties);
-        this.visible = new VisibleEntries(getName(), wal, damage);
+        this.visible = new VisibleEntries(getName(), wal, damage, environment::nanoTime);
         this.flushed = new FlushIndex(wal, visible, division.commitEvent());
         this.division = division;
         this.storage = storage;
@@ -360,6 +361,19 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
     public @Nullable Entry serialized(long index) throws IOException {
         checkLogState();
         return visible.serialized(index, index <= getLastCommittedIndex());
+    }
+
+    /** The condition for {@link Wal#bypassPageCacheWhile}. */
+    public boolean tryBypassPageCache() {
+        return visible.bypass.tryBypass();
+    }
+
+    /**
+     * Copies up to {@code maxLength} bytes of a recent entry from memory, if reading them from the WAL might have to go to the disk. Readers
+     * must try this first, because the member stops bypassing the page cache when it learns that they have fallen behind.
+     */
+    public Optional<ByteBuffer> copyIfBypassed(long index, int position, int maxLength) {
+        return visible.copyIfBypassed(index, position, maxLength);
     }
 
     @Override

@@ -52,18 +52,18 @@ class SharedEntriesTest {
                         lsn, entry, entry.duplicate().position(PREFIX_BYTES).slice());
             }
             long last = first + 2;
-            assertThat(shared.read(wal, 1, at(first, 0))).isNull();
+            assertThat(shared.read(wal::readUnverified, 1, at(first, 0))).isNull();
             for (int slot = 0; slot < 20; slot++) {
-                assertThat(shared.read(wal, slot + 1, at(last, slot))).isEqualTo(item(last, slot));
+                assertThat(shared.read(wal::readUnverified, slot + 1, at(last, slot))).isEqualTo(item(last, slot));
             }
-            assertThat(shared.read(wal, 7, at(last, 0))).as("another log").isNull();
+            assertThat(shared.read(wal::readUnverified, 7, at(last, 0))).as("another log").isNull();
 
             wal.truncateAfter(last - 1);
             ByteBuffer altered = entry(last);
             altered.put(altered.limit() - 1, (byte) ~altered.get(altered.limit() - 1));
             wal.append(Batch.of(0, altered));
-            assertThat(shared.read(wal, 20, at(last, 19))).isNull();
-            assertThat(shared.read(wal, 19, at(last, 18))).isEqualTo(item(last, 18));
+            assertThat(shared.read(wal::readUnverified, 20, at(last, 19))).isNull();
+            assertThat(shared.read(wal::readUnverified, 19, at(last, 18))).isEqualTo(item(last, 18));
         }
     }
 }

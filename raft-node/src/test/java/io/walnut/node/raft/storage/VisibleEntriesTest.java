@@ -19,6 +19,8 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.LongStream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -42,7 +44,7 @@ class VisibleEntriesTest {
             for (int index = 0; index < 7; index++) {
                 assertThat(wal.append(Batch.of(TAG, ByteBuffer.allocate(10)))).isEqualTo(index);
             }
-            VisibleEntries visible = new VisibleEntries("test", wal, new Damage("test"));
+            VisibleEntries visible = new VisibleEntries("test", wal, new Damage("test"), System::nanoTime);
             visible.setBounds(new Bounds(0, 6, null));
             AtomicBoolean end = new AtomicBoolean();
             CompletableFuture<Long> highestTerm = CompletableFuture.supplyAsync(
@@ -71,7 +73,7 @@ class VisibleEntriesTest {
     @Test
     void theCacheHoldsAnEntryUntilItIsCutOffOrTheLogCloses() throws Exception {
         try (Wal wal = Wal.open(new FaultyStorage(), WalOptions.defaults().withSizes(8 << 20, 2 << 20, 8 << 20))) {
-            VisibleEntries visible = new VisibleEntries("test", wal, new Damage("test"));
+            VisibleEntries visible = new VisibleEntries("test", wal, new Damage("test"), System::nanoTime);
             List<Long> freed = new ArrayList<>();
             for (long index : List.of(0L, 1L, 2L)) {
                 try (Entry entry = Entry.at(
@@ -92,6 +94,59 @@ class VisibleEntriesTest {
     }
 
     @Test
+    void writesBypassThePageCacheWhileReadersFindTheirEntriesInMemory() throws Exception {
+        try (Wal wal = Wal.open(new FaultyStorage(), WalOptions.defaults().withSizes(8 << 20, 2 << 20, 8 << 20))) {
+            var now = new AtomicLong();
+            VisibleEntries visible = new VisibleEntries("test", wal, new Damage("test"), now::get);
+            long last = RecentEntries.MAX_APPLIED_ENTRIES + 1;
+            for (long index = 0; index <= last; index++) {
+                try (Entry entry = Entry.of(entry(index, 10))) {
+                    visible.append(entry, new Batch(), false);
+                }
+                visible.applied(index);
+            }
+            ByteBuffer bytes = ByteBuffer.wrap(entry(1, 10).toByteArray());
+            assertThat(visible.copyIfBypassed(1, 0, Integer.MAX_VALUE)).as("the page cache has it").isEmpty();
+
+            assertThat(visible.bypass.tryBypass()).isTrue();
+            assertThat(visible.copyIfBypassed(1, 0, Integer.MAX_VALUE)).contains(bytes);
+            assertThat(visible.copyIfBypassed(1, 3, 5)).contains(bytes.slice(3, 5));
+            assertThat(visible.bypass.tryBypass()).isTrue();
+
+            assertThat(visible.copyIfBypassed(0, 0, Integer.MAX_VALUE)).as("too old").isEmpty();
+            assertThat(visible.bypass.tryBypass()).isFalse();
+            assertThat(visible.copyIfBypassed(1, 0, Integer.MAX_VALUE)).as("still not in the page cache").contains(bytes);
+
+            now.addAndGet(PageCacheBypass.AFTER_MISS.toNanos());
+            assertThat(visible.copyIfBypassed(1, 0, Integer.MAX_VALUE)).isEmpty();
+            assertThat(visible.bypass.tryBypass()).as("that reader has kept up").isTrue();
+
+            Objects.requireNonNull(visible.serialized(0, false)).close();
+            assertThat(visible.bypass.tryBypass()).as("a follower has fallen behind").isFalse();
+            visible.close();
+        }
+    }
+
+    @Test
+    void anAppliedEntryKeepsOnlyItsBytes() throws Exception {
+        var recent = new RecentEntries(8, 1000, 100, 0);
+        List<LogEntryProto> entries = LongStream.range(0, 4).mapToObj(index -> entry(index, 20)).toList();
+        for (LogEntryProto parsed : entries) {
+            recent.applied(parsed.getIndex() - 2);
+            try (Entry entry = Entry.of(parsed)) {
+                recent.put(entry);
+            }
+        }
+        assertThat(recent.get(0)).as("three entries fit").isNull();
+        try (Entry applied = recent.get(1);
+                Entry waiting = recent.get(2)) {
+            assertThat(applied.parse()).isEqualTo(entries.get(1)).isNotSameAs(entries.get(1));
+            assertThat(waiting.parse()).isSameAs(entries.get(2));
+        }
+        recent.reset(0);
+    }
+
+    @Test
     void onlyACommittedEntryIsSentFromItsMappedSegment(@TempDir Path directory) throws Exception {
         WalOptions options = WalOptions.defaults().withSizes(1 << 20, 256 << 10, 1 << 20);
         try (Wal wal = Wal.open(directory, options)) {
@@ -104,7 +159,7 @@ class VisibleEntriesTest {
                     .isEqualTo(30);
         }
         try (Wal wal = Wal.open(directory, options)) {
-            VisibleEntries visible = new VisibleEntries("test", wal, new Damage("test"));
+            VisibleEntries visible = new VisibleEntries("test", wal, new Damage("test"), System::nanoTime);
             visible.setBounds(new Bounds(0, 30, null));
             for (boolean committed : List.of(true, false)) {
                 try (Entry entry = Objects.requireNonNull(visible.serialized(3, committed))) {
