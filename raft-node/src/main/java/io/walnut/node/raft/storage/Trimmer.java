@@ -1,10 +1,12 @@
 package io.walnut.node.raft.storage;
 
 import io.walnut.node.task.Environment;
+import io.walnut.wal.SealedFiles;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalClosedException;
 import io.walnut.wal.WalStorageFullException;
 import java.io.IOException;
+import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
@@ -15,6 +17,9 @@ import org.slf4j.LoggerFactory;
 /** Trims the WAL in the background, up to the first entry that a snapshot or a named log still needs. */
 final class Trimmer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Trimmer.class);
+
+    /** The WAL frees this many segments without holding up appends. */
+    private static final int SEGMENTS_PER_STEP = 64;
 
     private final String name;
     private final Wal wal;
@@ -43,6 +48,10 @@ final class Trimmer implements AutoCloseable {
         long floor = Math.min(lsn, snapshots.trimFloor());
         try {
             if (floor > wal.startLsn()) {
+                List<SealedFiles.Part> parts = wal.sealedFiles().parts();
+                for (int i = SEGMENTS_PER_STEP; i < parts.size() && parts.get(i).lsns().from() < floor; i += SEGMENTS_PER_STEP) {
+                    wal.trimBefore(parts.get(i).lsns().from());
+                }
                 wal.trimBefore(floor);
                 LOG.info("{}: trimmed startLsn={}", name, wal.startLsn());
             }

@@ -206,12 +206,16 @@ final class NextSegment {
         }
     }
 
+    /** After a failure the disk may be full and need the space more. */
+    boolean wantsSpare() {
+        return spares.size() < state.options.spareSegments() && failure == null;
+    }
+
     /** Keeps the file of a trimmed segment, which is closed, to recycle it. Returns false if it should be deleted. */
     boolean keep(Segment segment) {
         String name = Segment.name(segment.id());
         try {
-            // After a failure the disk may be full and need the space more.
-            if (spares.size() < state.options.spareSegments() && failure == null && !state.storage.isShared(name)) {
+            if (wantsSpare() && !state.storage.isShared(name)) {
                 spares.add(name);
                 return true;
             }

@@ -83,7 +83,7 @@ final class SegmentChanges {
 
     /** Makes {@code lsn} the start of the log, and removes the segments below it. */
     void trimBefore(long lsn) throws WalException {
-        changes.run("trimming", () -> {
+        runAndFree("trimming", freeing -> {
             if (lsn <= state.segments.startLsn()) {
                 return;
             }
@@ -97,7 +97,7 @@ final class SegmentChanges {
             }
             files.replaceManifest(files.manifest(kept, lsn, state.tail.endLsn()));
             state.segments.replace(lsn, kept);
-            recycleOrDelete(dropped);
+            recycleOrDelete(dropped, freeing);
         });
     }
 
@@ -143,7 +143,7 @@ final class SegmentChanges {
     @Nullable
     Segment replaceCompacted(List<Segment> sources, SegmentReplacement.Finished compacted) throws WalException {
         Segment[] made = {null};
-        changes.run("a compaction", () -> {
+        runAndFree("a compaction", freeing -> {
             List<Segment> all = state.segments.all();
             int at = all.indexOf(sources.getFirst());
             int end = at + sources.size();
@@ -154,7 +154,8 @@ final class SegmentChanges {
                 return;
             }
             made[0] = replacement.run(at, end, List.of(compacted)).getFirst();
-            delete(sources); // not recycled, because a compaction is meant to free space
+            sources.forEach(freeing::add);
+ delete(sources); // not recycled, because a compaction is meant to free space
         });
         return made[0];
     }
@@ -170,7 +171,7 @@ final class SegmentChanges {
             List<Segment> old, int truncations, SegmentReplacement.Finished file, @Nullable String damage)
             throws WalException {
         boolean[] done = {false};
-        changes.run("replacing segments", () -> {
+        runAndFree("replacing segments", freeing -> {
             Manifest.Entry made = file.entry();
             if (truncations != state.tail.truncations()
                     || made.endLsn() <= state.segments.startLsn()
@@ -190,12 +191,22 @@ final class SegmentChanges {
             replacement.run(at, at + old.size(), List.of(file));
             done[0] = true;
             if (damage == null) {
-                recycleOrDelete(old);
+                recycleOrDelete(old, freeing);
             } else {
                 old.forEach(this::quarantine);
             }
         });
         return done[0];
+    }
+
+    private interface FreeingChange {
+        void run(DeferredFreeing freeing) throws IOException;
+    }
+
+    private void runAndFree(String what, FreeingChange change) throws WalException {
+        try (var freeing = new DeferredFreeing(next)) {
+            changes.run(what, () -> change.run(freeing));
+        }
     }
 
     // ---- parts of changes
@@ -279,8 +290,11 @@ final class SegmentChanges {
     }
 
     /** Recycles or deletes the files of segments that are no longer listed. Their LSNs are not assigned again. */
-    private void recycleOrDelete(List<Segment> dropped) throws IOException {
+    private void recycleOrDelete(List<Segment> dropped, DeferredFreeing freeing) throws IOException {
         for (Segment segment : dropped) {
+            if (!next.wantsSpare()) {
+                freeing.add(segment);
+            }
             boolean whole = !segment.isCut();
             if (retire(segment) && whole) {
                 files.keepOrDelete(segment);

@@ -1,0 +1,34 @@
+package io.walnut.wal.internal.engine;
+
+import io.walnut.wal.internal.segment.Segment;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Keeps the files that a change deletes open until the change has ended. A file system frees the blocks and the cached pages of a deleted
+ * file when it is closed. That takes milliseconds for each segment, and appends wait for a change. For one thread.
+ */
+final class DeferredFreeing implements AutoCloseable {
+    /** Each takes a descriptor. */
+    private static final int MAX_SEGMENTS = 64;
+
+    private final NextSegment next;
+    private final List<Segment> retained = new ArrayList<>();
+
+    DeferredFreeing(NextSegment next) {
+        this.next = next;
+    }
+
+    /** To be called before the segment is retired. Part of a change. */
+    void add(Segment segment) {
+        // After a failure the disk may be full, and the appends that wait would fail.
+        if (retained.size() < MAX_SEGMENTS && next.failure() == null && segment.retain()) {
+            retained.add(segment);
+        }
+    }
+
+    @Override
+    public void close() {
+        retained.forEach(Segment::release);
+    }
+}
