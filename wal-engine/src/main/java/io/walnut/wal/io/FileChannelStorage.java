@@ -166,6 +166,11 @@ public final class FileChannelStorage implements Storage {
     }
 
     @Override
+    public void deleteGradually(String name) throws IOException {
+        GradualDeletion.delete(path(name));
+    }
+
+    @Override
     public void rename(String from, String to) throws IOException {
         try {
             Files.move(path(from), path(to), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);

@@ -36,6 +36,11 @@ public interface Storage extends AutoCloseable {
     /** Deletes a file. Readers that have it open can continue reading it. Fails if the file does not exist. */
     void delete(String name) throws IOException;
 
+    /** Like {@link #delete}, but may free the space in the background, so that the syncs of other files need not wait for that. */
+    default void deleteGradually(String name) throws IOException {
+        delete(name);
+    }
+
     /** Renames a file atomically, replacing the target if it exists. */
     void rename(String from, String to) throws IOException;
 

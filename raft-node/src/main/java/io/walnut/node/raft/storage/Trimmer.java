@@ -5,6 +5,7 @@ import io.walnut.wal.SealedFiles;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalClosedException;
 import io.walnut.wal.WalStorageFullException;
+import io.walnut.wal.io.GradualDeletion;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
@@ -51,6 +52,7 @@ final class Trimmer implements AutoCloseable {
                 List<SealedFiles.Part> parts = wal.sealedFiles().parts();
                 for (int i = SEGMENTS_PER_STEP; i < parts.size() && parts.get(i).lsns().from() < floor; i += SEGMENTS_PER_STEP) {
                     wal.trimBefore(parts.get(i).lsns().from());
+ GradualDeletion.awaitFreed();
                 }
                 wal.trimBefore(floor);
                 LOG.info("{}: trimmed startLsn={}", name, wal.startLsn());

@@ -1,12 +1,14 @@
 package io.walnut.node.raft.vote;
 
 import io.walnut.node.security.OwnerOnly;
+import io.walnut.wal.io.GradualDeletion;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
@@ -91,7 +93,11 @@ public final class DurableFiles {
     public static void deleteTree(Path root) throws IOException {
         if (Files.exists(root)) {
             for (Path path : bottomUp(root)) {
-                Files.deleteIfExists(path);
+                try {
+                    GradualDeletion.delete(path); // it may be the last link to a segment
+                } catch (NoSuchFileException e) {
+                    // Another thread has deleted it.
+                }
             }
         }
     }

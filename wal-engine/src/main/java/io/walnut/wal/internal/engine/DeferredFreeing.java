@@ -5,8 +5,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Keeps the files that a change deletes open until the change has ended. A file system frees the blocks and the cached pages of a deleted
- * file when it is closed. That takes milliseconds for each segment, and appends wait for a change. For one thread.
+ * Keeps the files that a change deletes open until the change has ended. A deleted file is unmapped, and its blocks and cached pages are
+ * freed, when it is closed. That takes milliseconds for each segment, and appends wait for a change. For one thread.
  */
 final class DeferredFreeing implements AutoCloseable {
     /** Each takes a descriptor. */

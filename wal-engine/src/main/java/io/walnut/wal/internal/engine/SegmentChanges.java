@@ -284,7 +284,7 @@ final class SegmentChanges {
     private void delete(List<Segment> dropped) throws IOException {
         for (Segment segment : dropped) {
             retire(segment);
-            SmallFiles.deleteQuietly(state.storage, Segment.name(segment.id()));
+            files.delete(segment);
         }
         syncDirectory(!dropped.isEmpty());
     }
@@ -299,7 +299,7 @@ final class SegmentChanges {
             if (retire(segment) && whole) {
                 files.keepOrDelete(segment);
             } else {
-                SmallFiles.deleteQuietly(state.storage, Segment.name(segment.id()));
+                files.delete(segment);
             }
         }
         syncDirectory(!dropped.isEmpty());

@@ -1,5 +1,6 @@
 package io.walnut.wal.internal.engine;
 
+import io.walnut.wal.BackgroundWork;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalPoisonedException;
 import io.walnut.wal.internal.format.Manifest;
@@ -101,7 +102,21 @@ final class SegmentFiles {
     /** Recycles or deletes the file of a segment whose records were trimmed. The segment is closed. */
     void keepOrDelete(Segment segment) {
         if (sealingBehind || !next.keep(segment)) {
-            SmallFiles.deleteQuietly(state.storage, Segment.name(segment.id()));
+            delete(segment);
+        }
+    }
+
+    /** Deletes the file of a segment that is no longer listed, and does no harm if it stays. */
+    void delete(Segment segment) {
+        String name = Segment.name(segment.id());
+        try {
+            if (state.options.backgroundWork() == BackgroundWork.THREADS) {
+                state.storage.deleteGradually(name);
+            } else {
+                state.storage.delete(name);
+            }
+        } catch (IOException e) {
+            LOG.warn("{} in {} is no longer used and cannot be deleted: {}", name, state.storage.describe(), e.toString());
         }
     }
 
