@@ -39,7 +39,8 @@ class FreeingSpaceTest {
                 };
             }
         };
-        WalOptions options = WalOptions.defaults().withSizes(1 << 20, 256 << 10, 1 << 20).withSpareSegments(0);
+        WalOptions options =
+                WalOptions.defaults().withSizes(1 << 20, 256 << 10, 1 << 20).withSpareSegments(0);
         try (Wal wal = Wal.open(storage, options);
                 ExecutorService threads = Executors.newCachedThreadPool()) {
             try {
@@ -51,7 +52,9 @@ class FreeingSpaceTest {
                     wal.trimBefore(2);
                     return null;
                 });
-                assertThat(freeing.await(30, SECONDS)).as("a deleted file is closed").isTrue();
+                assertThat(freeing.await(30, SECONDS))
+                        .as("a deleted file is closed")
+                        .isTrue();
 
                 Future<Long> append = threads.submit(() -> wal.append(Batch.of(0, ByteBuffer.allocate(100))));
                 assertThat(append.get(30, SECONDS)).isEqualTo(3);

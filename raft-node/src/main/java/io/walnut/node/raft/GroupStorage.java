@@ -188,8 +188,10 @@ public final class GroupStorage implements StateStorage {
      */
     ByteBuffer readCommand(long lsn, @Nullable Consumer<Runnable> release) throws IOException {
         Optional<ByteBuffer> recent = copyIfBypassed(lsn, 0, Integer.MAX_VALUE);
-        ByteBuffer entry = recent.isPresent() ? recent.get() : damage.readOrRecord(
-                lsn, () -> release == null ? wal().read(lsn).payload() : wal().borrow(lsn, release));
+        ByteBuffer entry = recent.isPresent()
+                ? recent.get()
+                : damage.readOrRecord(
+                        lsn, () -> release == null ? wal().read(lsn).payload() : wal().borrow(lsn, release));
         if (!entry.hasRemaining()) {
             throw new AcceptedLossException(lsn);
         }

@@ -128,7 +128,7 @@ public record RaftOptions(
                         Math.max(RaftKeys.WAL_BYTES_IN_FLIGHT, 2L * (maxBatch + RaftKeys.BATCH_SLACK_BYTES)))
                 .withOpenSegments(openSegments)
                 .withObserver(walObserver)
-                .withPastPageCache(false) // readers need what was just appended; see ADR 12 for followers
+                .withPastPageCache(false) // readers need what was just appended; see ADR 12 for busy members
                 .withSpareSegments(0); // a trim must free disk space
     }
 

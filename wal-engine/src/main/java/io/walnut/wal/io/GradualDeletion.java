@@ -32,7 +32,6 @@ public final class GradualDeletion {
     private static final long STEP_BYTES = 2 << 20;
     private static final long LEAST_FILE_BYTES = 4 * STEP_BYTES;
     private static final long LEAST_FREE_BYTES = 4L << 30;
-    
 
     /** After each step, the thread pauses this many times as long as the step took. */
     private static final int PAUSE_FACTOR = 4;
@@ -50,7 +49,12 @@ public final class GradualDeletion {
 
     private static final AtomicInteger FILES = new AtomicInteger();
     private static final Executor THREAD = new ThreadPoolExecutor(
-            0, 1, 1, TimeUnit.SECONDS, new ArrayBlockingQueue<>(MAX_FILES), Thread.ofPlatform().daemon().name("wal-deletion").factory());
+            0,
+            1,
+            1,
+            TimeUnit.SECONDS,
+            new ArrayBlockingQueue<>(MAX_FILES),
+            Thread.ofPlatform().daemon().name("wal-deletion").factory());
 
     private GradualDeletion() {}
 
@@ -88,7 +92,8 @@ public final class GradualDeletion {
     private static boolean await(Duration limit, BooleanSupplier condition) {
         long begin = System.nanoTime();
         while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - begin > limit.toNanos() || Thread.currentThread().isInterrupted()) {
+            if (System.nanoTime() - begin > limit.toNanos()
+                    || Thread.currentThread().isInterrupted()) {
                 return false;
             }
             LockSupport.parkNanos(POLL.toNanos());
@@ -153,7 +158,8 @@ public final class GradualDeletion {
                     return;
                 }
                 if (!isUrgent()) {
-                    LockSupport.parkNanos(Math.min(PAUSE_FACTOR * (System.nanoTime() - begin), LONGEST_PAUSE.toNanos()));
+                    LockSupport.parkNanos(
+                            Math.min(PAUSE_FACTOR * (System.nanoTime() - begin), LONGEST_PAUSE.toNanos()));
                 }
             }
         }

@@ -44,10 +44,13 @@ final class LinuxFiles {
         static final MethodHandle WRITE_OUT =
                 find("sync_file_range", FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_INT));
         static final MethodHandle CONTROL = find(
-                "fcntl", FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_INT, JAVA_INT), Linker.Option.firstVariadicArg(2));
+                "fcntl",
+                FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_INT, JAVA_INT),
+                Linker.Option.firstVariadicArg(2));
         static final MethodHandle TRUNCATE = find("ftruncate", FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG));
-        static final MethodHandle FILE_SYSTEM = find("fstatfs", FunctionDescriptor.of(JAVA_INT, JAVA_INT, ValueLayout.ADDRESS));
-static final MethodHandle CLOSE = find("close", FunctionDescriptor.of(JAVA_INT, JAVA_INT));
+        static final MethodHandle FILE_SYSTEM =
+                find("fstatfs", FunctionDescriptor.of(JAVA_INT, JAVA_INT, ValueLayout.ADDRESS));
+        static final MethodHandle CLOSE = find("close", FunctionDescriptor.of(JAVA_INT, JAVA_INT));
 
         private static MethodHandle find(String name, FunctionDescriptor type, Linker.Option... options) {
             Linker linker = Linker.nativeLinker();
@@ -88,7 +91,8 @@ static final MethodHandle CLOSE = find("close", FunctionDescriptor.of(JAVA_INT, 
     static boolean isOnExt4OrXfs(int open) {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment status = arena.allocate(STATFS_BYTES, Long.BYTES);
-            boolean known = call("fstatfs", open, descriptor -> (int) Calls.FILE_SYSTEM.invokeExact(descriptor, status));
+            boolean known =
+                    call("fstatfs", open, descriptor -> (int) Calls.FILE_SYSTEM.invokeExact(descriptor, status));
             long type = status.get(JAVA_LONG, 0);
             return known && (type == EXT4 || type == XFS);
         }

@@ -82,7 +82,9 @@ class GradualDeletionTest {
     void noDescriptorStaysOpen() throws IOException {
         deleteAndWait();
         try (Stream<Path> descriptors = Files.list(Path.of("/proc/self/fd"))) {
-            assertThat(descriptors.map(GradualDeletionTest::target)).isNotEmpty().noneMatch(name -> name.contains(directory.getFileName().toString()));
+            assertThat(descriptors.map(GradualDeletionTest::target))
+                    .isNotEmpty()
+                    .noneMatch(name -> name.contains(directory.getFileName().toString()));
         }
     }
 

@@ -50,9 +50,11 @@ final class Trimmer implements AutoCloseable {
         try {
             if (floor > wal.startLsn()) {
                 List<SealedFiles.Part> parts = wal.sealedFiles().parts();
-                for (int i = SEGMENTS_PER_STEP; i < parts.size() && parts.get(i).lsns().from() < floor; i += SEGMENTS_PER_STEP) {
+                for (int i = SEGMENTS_PER_STEP;
+                        i < parts.size() && parts.get(i).lsns().from() < floor;
+                        i += SEGMENTS_PER_STEP) {
                     wal.trimBefore(parts.get(i).lsns().from());
- GradualDeletion.awaitFreed();
+                    GradualDeletion.awaitFreed();
                 }
                 wal.trimBefore(floor);
                 LOG.info("{}: trimmed startLsn={}", name, wal.startLsn());

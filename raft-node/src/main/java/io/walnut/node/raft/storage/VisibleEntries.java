@@ -34,7 +34,8 @@ final class VisibleEntries {
     private static final int RECENT_TAGS = 1 << 16;
     private static final int RECENT_ENTRIES = 1 << 16;
     private static final long RECENT_BYTES = 32L << 20;
-    private static final long RECENT_APPLIED_BYTES = Math.min(Runtime.getRuntime().maxMemory() / 32, 256L << 20);
+    private static final long RECENT_APPLIED_BYTES =
+            Math.min(Runtime.getRuntime().maxMemory() / 32, 256L << 20);
 
     /**
      * The visible range {@code first..last}, which is empty if {@code first > last}.
@@ -204,7 +205,10 @@ final class VisibleEntries {
      */
     @Nullable
     Entry serialized(long index, boolean committed) throws IOException {
-        Entry entry = cachedForReader(index); return entry != null ? entry : ifStored(index, () -> damage.readOrRecord(index, () -> stored(index, committed)));
+        Entry entry = cachedForReader(index);
+        return entry != null
+                ? entry
+                : ifStored(index, () -> damage.readOrRecord(index, () -> stored(index, committed)));
     }
 
     private Entry stored(long index, boolean mapped) throws WalException {

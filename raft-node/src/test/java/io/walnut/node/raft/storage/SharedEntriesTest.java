@@ -54,9 +54,12 @@ class SharedEntriesTest {
             long last = first + 2;
             assertThat(shared.read(wal::readUnverified, 1, at(first, 0))).isNull();
             for (int slot = 0; slot < 20; slot++) {
-                assertThat(shared.read(wal::readUnverified, slot + 1, at(last, slot))).isEqualTo(item(last, slot));
+                assertThat(shared.read(wal::readUnverified, slot + 1, at(last, slot)))
+                        .isEqualTo(item(last, slot));
             }
-            assertThat(shared.read(wal::readUnverified, 7, at(last, 0))).as("another log").isNull();
+            assertThat(shared.read(wal::readUnverified, 7, at(last, 0)))
+                    .as("another log")
+                    .isNull();
 
             wal.truncateAfter(last - 1);
             ByteBuffer altered = entry(last);

@@ -106,23 +106,31 @@ class VisibleEntriesTest {
                 visible.applied(index);
             }
             ByteBuffer bytes = ByteBuffer.wrap(entry(1, 10).toByteArray());
-            assertThat(visible.copyIfBypassed(1, 0, Integer.MAX_VALUE)).as("the page cache has it").isEmpty();
+            assertThat(visible.copyIfBypassed(1, 0, Integer.MAX_VALUE))
+                    .as("the page cache has it")
+                    .isEmpty();
 
             assertThat(visible.bypass.tryBypass()).isTrue();
             assertThat(visible.copyIfBypassed(1, 0, Integer.MAX_VALUE)).contains(bytes);
             assertThat(visible.copyIfBypassed(1, 3, 5)).contains(bytes.slice(3, 5));
             assertThat(visible.bypass.tryBypass()).isTrue();
 
-            assertThat(visible.copyIfBypassed(0, 0, Integer.MAX_VALUE)).as("too old").isEmpty();
+            assertThat(visible.copyIfBypassed(0, 0, Integer.MAX_VALUE))
+                    .as("too old")
+                    .isEmpty();
             assertThat(visible.bypass.tryBypass()).isFalse();
-            assertThat(visible.copyIfBypassed(1, 0, Integer.MAX_VALUE)).as("still not in the page cache").contains(bytes);
+            assertThat(visible.copyIfBypassed(1, 0, Integer.MAX_VALUE))
+                    .as("still not in the page cache")
+                    .contains(bytes);
 
             now.addAndGet(PageCacheBypass.AFTER_MISS.toNanos());
             assertThat(visible.copyIfBypassed(1, 0, Integer.MAX_VALUE)).isEmpty();
             assertThat(visible.bypass.tryBypass()).as("that reader has kept up").isTrue();
 
             Objects.requireNonNull(visible.serialized(0, false)).close();
-            assertThat(visible.bypass.tryBypass()).as("a follower has fallen behind").isFalse();
+            assertThat(visible.bypass.tryBypass())
+                    .as("a follower has fallen behind")
+                    .isFalse();
             visible.close();
         }
     }
@@ -130,7 +138,8 @@ class VisibleEntriesTest {
     @Test
     void anAppliedEntryKeepsOnlyItsBytes() throws Exception {
         var recent = new RecentEntries(8, 1000, 100, 0);
-        List<LogEntryProto> entries = LongStream.range(0, 4).mapToObj(index -> entry(index, 20)).toList();
+        List<LogEntryProto> entries =
+                LongStream.range(0, 4).mapToObj(index -> entry(index, 20)).toList();
         for (LogEntryProto parsed : entries) {
             recent.applied(parsed.getIndex() - 2);
             try (Entry entry = Entry.of(parsed)) {
@@ -138,8 +147,8 @@ class VisibleEntriesTest {
             }
         }
         assertThat(recent.get(0)).as("three entries fit").isNull();
-        try (Entry applied = recent.get(1);
-                Entry waiting = recent.get(2)) {
+        try (Entry applied = Objects.requireNonNull(recent.get(1));
+                Entry waiting = Objects.requireNonNull(recent.get(2))) {
             assertThat(applied.parse()).isEqualTo(entries.get(1)).isNotSameAs(entries.get(1));
             assertThat(waiting.parse()).isSameAs(entries.get(2));
         }

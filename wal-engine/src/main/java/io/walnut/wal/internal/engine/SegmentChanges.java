@@ -155,7 +155,7 @@ final class SegmentChanges {
             }
             made[0] = replacement.run(at, end, List.of(compacted)).getFirst();
             sources.forEach(freeing::add);
- delete(sources); // not recycled, because a compaction is meant to free space
+            delete(sources); // not recycled, because a compaction is meant to free space
         });
         return made[0];
     }

@@ -116,7 +116,11 @@ final class SegmentFiles {
                 state.storage.delete(name);
             }
         } catch (IOException e) {
-            LOG.warn("{} in {} is no longer used and cannot be deleted: {}", name, state.storage.describe(), e.toString());
+            LOG.warn(
+                    "{} in {} is no longer used and cannot be deleted: {}",
+                    name,
+                    state.storage.describe(),
+                    e.toString());
         }
     }
 
