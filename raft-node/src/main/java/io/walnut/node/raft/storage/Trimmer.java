@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
 final class Trimmer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Trimmer.class);
 
-    /** The WAL frees this many segments without holding up appends. */
+    /** So many deleted files can wait for {@link GradualDeletion}. */
     private static final int SEGMENTS_PER_STEP = 64;
 
     private final String name;

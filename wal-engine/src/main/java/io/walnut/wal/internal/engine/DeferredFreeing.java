@@ -9,9 +9,6 @@ import java.util.List;
  * freed, when it is closed. That takes milliseconds for each segment, and appends wait for a change. For one thread.
  */
 final class DeferredFreeing implements AutoCloseable {
-    /** Each takes a descriptor. */
-    private static final int MAX_SEGMENTS = 64;
-
     private final NextSegment next;
     private final List<Segment> retained = new ArrayList<>();
 
@@ -19,10 +16,10 @@ final class DeferredFreeing implements AutoCloseable {
         this.next = next;
     }
 
-    /** To be called before the segment is retired. Part of a change. */
+    /** To be called before the segment is retired. Leaves out a closed one, which would exceed the limit of open segments. Part of a change. */
     void add(Segment segment) {
         // After a failure the disk may be full, and the appends that wait would fail.
-        if (retained.size() < MAX_SEGMENTS && next.failure() == null && segment.retain()) {
+        if (segment.isOpen() && next.failure() == null && segment.retain()) {
             retained.add(segment);
         }
     }

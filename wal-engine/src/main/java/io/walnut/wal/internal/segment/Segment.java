@@ -401,6 +401,11 @@ public final class Segment {
         return current == null ? OffsetTable.unmapped(open, shape()) : current.table;
     }
 
+    /** Returns whether the segment has a descriptor at this moment. */
+    public boolean isOpen() {
+        return file != null;
+    }
+
     /** Keeps the segment readable until {@link #release}. Returns false if it has been closed for good. */
     public boolean retain() {
         for (int now = holders.get(); now > 0; now = holders.get()) {
