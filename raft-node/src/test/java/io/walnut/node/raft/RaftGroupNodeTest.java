@@ -135,10 +135,12 @@ class RaftGroupNodeTest {
         try (LoopbackCluster cluster = LoopbackCluster.started(directory, 1)) {
             long damaged = cluster.submit("x".repeat(1 << 20)).index();
             long good = cluster.submit("x".repeat(1 << 20)).index();
-            for (int i = 0; i < 8; i++) {
+            RaftGroupNode node = cluster.node("n1");
+            WalRaftLog log = (WalRaftLog) node.division().getRaftLog();
+            // While the entry is in memory, readers get that good copy.
+            for (int i = 0; i < 8 || log.copyIfBypassed(damaged, 0, 1).isPresent(); i++) {
                 cluster.submit("x".repeat(1 << 20));
             }
-            RaftGroupNode node = cluster.node("n1");
             assertThat(node.storage().damagedPlaces()).isZero();
             Path first;
             try (var files = Files.list(cluster.groupDirectory("n1").resolve("wal"))) {
