@@ -62,9 +62,13 @@ final class LoopFileSystem implements AutoCloseable {
         run("umount", mountPoint.toString());
     }
 
-    /** From now on nothing comes to the disk; what the file system had only in memory, its own journal too, is lost. */
+    /**
+     * From now on nothing comes to the disk; what the file system had only in memory, its own journal too, is lost.
+     *
+     * @param beginning runs immediately before the cut
+     */
     @SuppressWarnings("restricted")
-    void cutPower() throws Throwable {
+    static void cutPower(Path mountPoint, Runnable beginning) throws Throwable {
         Linker linker = Linker.nativeLinker();
         MethodHandle open = linker.downcallHandle(
                 linker.defaultLookup().findOrThrow("open"),
@@ -81,6 +85,7 @@ final class LoopFileSystem implements AutoCloseable {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment flag = arena.allocateFrom(ValueLayout.JAVA_INT, NO_LOG_FLUSH);
             int directory = (int) open.invokeExact(arena.allocateFrom(mountPoint.toString()), 0);
+            beginning.run();
             int result = (int) ioctl.invokeExact(directory, Integer.toUnsignedLong(SHUTDOWN), flag);
             int _ = (int) close.invokeExact(directory);
             if (directory < 0 || result != 0) {

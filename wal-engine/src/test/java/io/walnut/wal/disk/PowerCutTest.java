@@ -69,14 +69,14 @@ class PowerCutTest {
 
     @ParameterizedTest
     @MethodSource("disks")
-    void everythingAcknowledgedIsThereAfterAPowerCut(String fileSystem, Way way) throws Throwable {
+    void everythingAcknowledgedIsThereAfterAPowerCut(String fileSystem, Way way) throws Exception {
         Random random = new Random(SEED);
         long lines = 0;
         try (LoopFileSystem disk = LoopFileSystem.make(fileSystem, scratch)) {
             Path log = disk.directory().resolve("log");
             checkPossible(way, disk.directory().resolve("probe"));
             for (int cut = 0; cut < CUTS; cut++) {
-                lines += writeAndCut(disk, log, way, "run" + cut, 1 + random.nextInt(MOST_LINES));
+                lines += writeAndCut(log, way, "run" + cut, 1 + random.nextInt(MOST_LINES));
                 disk.unmount();
                 disk.mount();
                 verify(log, way, "run" + cut);
@@ -96,7 +96,7 @@ class PowerCutTest {
         }
     }
 
-    private long writeAndCut(LoopFileSystem disk, Path log, Way way, String run, int cutAfter) throws Throwable {
+    private long writeAndCut(Path log, Way way, String run, int cutAfter) throws Exception {
         Process writer = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "--enable-native-access=ALL-UNNAMED",
@@ -106,7 +106,8 @@ class PowerCutTest {
                         PowerCutWriter.class.getName(),
                         log.toString(),
                         way.name(),
-                        run)
+                        run,
+                        String.valueOf(cutAfter))
                 .redirectError(
                         ProcessBuilder.Redirect.to(scratch.resolve("errors").toFile()))
                 .start();
@@ -114,10 +115,11 @@ class PowerCutTest {
         boolean cut = false;
         try (BufferedReader output = writer.inputReader()) {
             for (String line = output.readLine(); line != null; line = output.readLine()) {
-                note(line.split(" ", -1), run);
-                if (++lines == cutAfter) {
+                if (line.equals("C")) {
                     cut = true;
-                    disk.cutPower(); // the writer is not stopped first, so some acknowledgements are in progress
+                } else {
+                    note(line.split(" ", -1), run);
+                    lines++;
                 }
             }
         } finally {

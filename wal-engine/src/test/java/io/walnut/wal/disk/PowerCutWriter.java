@@ -15,16 +15,24 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 
 /**
- * A process that appends until its disk is gone. Says on its standard output what is acknowledged, a line each time:
- * {@code A lsn first-record records}, and before a trim {@code T lsn}.
+ * A process that appends, and cuts the power of its own file system meanwhile. Prints a line {@code A lsn thread first-record records} for
+ * each acknowledgement, {@code T lsn} before a trim, and {@code C} after the cut.
+ *
+ * <p>An append that is in progress during the cut is not reported, because ext4 can return success from a sync that its shutdown has
+ * interrupted. All earlier and later appends are reported.
  */
 final class PowerCutWriter {
     private static final int THREADS = 6;
     private static final int KEPT_RECORDS = 3_000;
     private static final int LARGE = 40_000;
     private static final int UNDER_WAY = 8; // of each thread that does not wait
+
+    private static final Semaphore REPORTED = new Semaphore(0);
+    private static volatile boolean cutBegan;
+    private static volatile boolean cutEnded;
 
     private PowerCutWriter() {}
 
@@ -58,8 +66,8 @@ final class PowerCutWriter {
                 .array();
     }
 
-    /** Arguments: directory, way, name of the run. */
-    public static void main(String[] arguments) throws Exception {
+    /** Arguments: directory in the root of the file system, way, name of the run, acknowledgements before the cut. */
+    public static void main(String[] arguments) throws Throwable {
         PrintStream out = System.out;
         System.setOut(System.err); // log output must not get between the lines
         String run = arguments[2];
@@ -71,6 +79,12 @@ final class PowerCutWriter {
             int thread = i;
             threads.add(Thread.ofPlatform().start(() -> append(wal, way, run, thread, out)));
         }
+        if (!REPORTED.tryAcquire(Integer.parseInt(arguments[3]), 2, TimeUnit.MINUTES)) {
+            System.exit(1);
+        }
+        LoopFileSystem.cutPower(Path.of(arguments[0]).getParent(), () -> cutBegan = true);
+        cutEnded = true;
+        print(out, "C");
         for (Thread thread : threads) {
             thread.join();
         }
@@ -88,13 +102,14 @@ final class PowerCutWriter {
                     batch.add(thread, ByteBuffer.wrap(payload(run, thread, number + i)));
                 }
                 int first = number;
+                boolean afterCut = cutEnded;
                 if (way == Way.IO_URING) {
                     mayBegin.acquireUninterruptibly();
                     Future<?> _ = wal.appendAsync(batch, Acknowledge.DURABLE)
-                            .thenAccept(lsn -> acknowledged(out, lsn, thread, first, records))
+                            .thenAccept(lsn -> acknowledged(out, lsn, thread, first, records, afterCut))
                             .whenComplete((nothing, failure) -> mayBegin.release());
                 } else {
-                    acknowledged(out, wal.append(batch), thread, first, records);
+                    acknowledged(out, wal.append(batch), thread, first, records, afterCut);
                 }
                 number += records;
                 long trim = wal.durableLsn() - KEPT_RECORDS / 2;
@@ -108,8 +123,11 @@ final class PowerCutWriter {
         }
     }
 
-    private static void acknowledged(PrintStream out, long lsn, int thread, int number, int records) {
-        print(out, "A " + lsn + " " + thread + " " + number + " " + records);
+    private static void acknowledged(PrintStream out, long lsn, int thread, int number, int records, boolean afterCut) {
+        if (afterCut || !cutBegan) {
+            print(out, "A " + lsn + " " + thread + " " + number + " " + records);
+            REPORTED.release();
+        }
     }
 
     private static void print(PrintStream out, String line) {
