@@ -142,7 +142,7 @@ record ClusterFiles(Path directory, String clusterId, List<NodeLayout> nodes) {
         }
     }
 
-    private static void deleteTree(Path directory) throws IOException {
+    static void deleteTree(Path directory) throws IOException {
         if (!Files.exists(directory)) {
             return;
         }

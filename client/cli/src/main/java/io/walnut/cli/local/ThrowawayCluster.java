@@ -3,6 +3,9 @@ package io.walnut.cli.local;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 
@@ -14,6 +17,7 @@ public final class ThrowawayCluster implements AutoCloseable {
     private final LocalCluster cluster;
     private final boolean keep;
     private final Thread onInterrupt = new Thread(this::end, "remove-cluster");
+    private final List<Path> addedDirectories = new ArrayList<>();
     private boolean done;
     private volatile boolean interrupted;
 
@@ -59,6 +63,13 @@ public final class ThrowawayCluster implements AutoCloseable {
         step.run();
     }
 
+    /** Creates a directory beside those of the nodes, which is deleted with their data. */
+    public Path addDirectory(String name) throws IOException {
+        Path directory = cluster.directory().resolve(name);
+        guard(() -> addedDirectories.add(Files.createDirectory(directory)));
+        return directory;
+    }
+
     /** Returns whether a signal is ending this process. */
     public boolean interrupted() {
         return interrupted;
@@ -71,6 +82,7 @@ public final class ThrowawayCluster implements AutoCloseable {
         }
         try {
             cluster.close();
+            deleteAddedDirectories();
             if (!keep && done) {
                 cluster.delete();
             } else if (!keep) {
@@ -78,6 +90,14 @@ public final class ThrowawayCluster implements AutoCloseable {
             }
         } finally {
             removeHook(); // last, so that Ctrl-C cannot cut the deletion short
+        }
+    }
+
+    private void deleteAddedDirectories() throws IOException {
+        if (!keep) {
+            for (Path directory : addedDirectories) {
+                ClusterFiles.deleteTree(directory);
+            }
         }
     }
 
@@ -97,6 +117,7 @@ public final class ThrowawayCluster implements AutoCloseable {
     private synchronized void killAndDelete() {
         try {
             cluster.killAll();
+            deleteAddedDirectories();
             if (!keep && Files.exists(cluster.directory())) {
                 cluster.delete();
             }

@@ -64,6 +64,7 @@ import picocli.CommandLine.Spec;
             "  partitioned_records_per_s: 16 clients append single records to 1,000 logs, 32 to each in turn."
         })
 public final class SoakBenchCommand implements Callable<Integer> {
+    private static final String ARCHIVE = "archive";
     private static final Pattern COUNT = Pattern.compile("([1-9]\\d{0,11})([kM]?)");
     private static final long MAX_RECORDS = 1_000_000_000_000L;
     private static final int MAX_LOGS = 1_000_000;
@@ -197,7 +198,7 @@ public final class SoakBenchCommand implements Callable<Integer> {
             }
         });
         if (outcome == Outcome.DONE && singles > 0) {
-            outcome = onNewNode(report, true, throwaway -> measureSpace(throwaway.cluster(), report));
+            outcome = onNewNode(report, true, throwaway -> measureSpace(throwaway, report));
         }
         if (outcome == Outcome.DONE && saturate > 0) {
             outcome = onNewNode(report, false, throwaway -> measureThroughput(throwaway.cluster(), report));
@@ -231,11 +232,16 @@ public final class SoakBenchCommand implements Callable<Integer> {
         LocalCluster cluster = BenchFiles.createCluster(
                 directory,
                 own -> archives
-                        ? plain.with("tier.location", own.toAbsolutePath().toString())
+                        ? plain.with(
+                                        "tier.location",
+                                        own.toAbsolutePath().resolve(ARCHIVE).toString())
                                 .with("tier.max-delay", "1s")
                         : plain);
         try (ThrowawayCluster throwaway = new ThrowawayCluster(cluster, false)) {
             try {
+                if (archives) {
+                    Path _ = throwaway.addDirectory(ARCHIVE);
+                }
                 throwaway.guard(cluster::start);
                 cluster.awaitReady(LocalCluster.START_TIMEOUT);
                 measurement.run(throwaway);
@@ -252,12 +258,14 @@ public final class SoakBenchCommand implements Callable<Integer> {
         }
     }
 
-    private void measureSpace(LocalCluster cluster, SoakReport report) throws IOException, InterruptedException {
+    private void measureSpace(ThrowawayCluster throwaway, SoakReport report) throws IOException, InterruptedException {
+        LocalCluster cluster = throwaway.cluster();
         report.progress("measuring the use of the disk on a new node");
         NodeLayout node = cluster.nodes().getFirst();
         try (Walnut walnut = cluster.client().build();
                 var probe = new NodeProbe(cluster, node)) {
-            report.addSpace(new SpaceBench(walnut, node, probe, cluster.directory()).run(singles, recordBytes));
+            report.addSpace(
+                    new SpaceBench(walnut, node, probe, throwaway.addDirectory("backup")).run(singles, recordBytes));
         }
     }
 

@@ -33,7 +33,7 @@ final class SpaceBench {
     private final Walnut walnut;
     private final NodeLayout node;
     private final NodeProbe probe;
-    private final Path directory;
+    private final Path backup;
     private final Random random = new Random(1);
 
     /**
@@ -50,12 +50,12 @@ final class SpaceBench {
             double rewrittenPerAppended,
             double rewrittenPerLive) {}
 
-    /** The node must be empty, and have a store for archived records. */
-    SpaceBench(Walnut walnut, NodeLayout node, NodeProbe probe, Path directory) {
+    /** The node and the directory for the backup must be empty. The node must have a store for archived records. */
+    SpaceBench(Walnut walnut, NodeLayout node, NodeProbe probe, Path backup) {
         this.walnut = walnut;
         this.node = node;
         this.probe = probe;
-        this.directory = directory;
+        this.backup = backup;
     }
 
     Figures run(int singles, int recordBytes) throws IOException, InterruptedException {
@@ -63,7 +63,6 @@ final class SpaceBench {
         for (int i = 0; i < singles; i++) {
             walnut.append(SINGLE, Record.of(bytes(recordBytes)));
         }
-        Path backup = Files.createDirectory(directory.resolve("backup"));
         BackupCommand.createIn(backup, walnut, node.endpoint());
         clean();
         long sealed = sealedBytes();
