@@ -95,6 +95,9 @@ final class ChaosTrial {
         if (brokenOff.contains("the one of its writer")) { // a final read has failed the client's checksum
             return Anomaly.ALTERED.name();
         }
+        if (brokenOff.contains(" has no object ")) { // a read has noticed it before the check of the store
+            return BugTrial.OBJECT_MISSING;
+        }
         return brokenOff.contains(" from its disk: ") ? BugTrial.CANNOT_READ : BugTrial.NOT_READY;
     }
 }

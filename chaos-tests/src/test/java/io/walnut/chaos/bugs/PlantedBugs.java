@@ -121,7 +121,8 @@ final class PlantedBugs {
         Chaos wrongStore = run.with(3, 10, "store-wrong");
         return List.of(
                 bug("pack-not-verified", FaultClass.OBJECT_STORE, wrongStore, BugTrial.OBJECT_MISSING),
-                bug("needed-pack-deleted", wrongStore, BugTrial.OBJECT_MISSING),
+                // The run must be long enough for a sweep while logs still have archived records.
+                bug("needed-pack-deleted", run.with(3, 30), BugTrial.OBJECT_MISSING),
                 bug("unavailable-taken-for-trimmed", FaultClass.OBJECT_STORE, wrongStore, TRIMMED_TOO_EARLY),
                 bug(
                         "stray-pack-kept",
