@@ -119,11 +119,16 @@ final class PlantedBugs {
     private static List<PlantedBug> tiered() {
         Chaos run = QUIET.on("tiered").doing("catch-up");
         Chaos wrongStore = run.with(3, 10, "store-wrong");
+        Chaos wrongStoreAfterArchiving = run.with(15, 45, "store-wrong");
         return List.of(
                 bug("pack-not-verified", FaultClass.OBJECT_STORE, wrongStore, BugTrial.OBJECT_MISSING),
                 // The run must be long enough for a sweep while logs still have archived records.
                 bug("needed-pack-deleted", run.with(3, 30), BugTrial.OBJECT_MISSING),
-                bug("unavailable-taken-for-trimmed", FaultClass.OBJECT_STORE, wrongStore, TRIMMED_TOO_EARLY),
+                bug(
+                        "unavailable-taken-for-trimmed",
+                        FaultClass.OBJECT_STORE,
+                        wrongStoreAfterArchiving,
+                        TRIMMED_TOO_EARLY),
                 bug(
                         "stray-pack-kept",
                         FaultClass.ARCHIVING_LEADER,
