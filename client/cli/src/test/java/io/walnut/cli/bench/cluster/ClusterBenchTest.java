@@ -95,7 +95,7 @@ class ClusterBenchTest {
                         "--rows=all",
                         "--warm-up=1.5",
                         "--row-warm-up=0.2",
-                        "--window=0.5",
+                        "--window=1.5",
                         "--dir=" + directory,
                         "--json=" + json,
                         "--html=" + html);
