@@ -67,9 +67,6 @@ final class PlantedBugs {
 
     private static final Chaos QUIET = new Chaos("process", "append-read", List.of(), 5, 15, Map.of());
 
-    /** For so long that the clients have gone on at another node when it is over. */
-    private static final Chaos LEADER_PAUSED = QUIET.with(24, 72, "pause-leader");
-
     private static final Chaos KILLED = QUIET.with(20, 60, "kill");
     private static final Chaos KILLED_AND_PAUSED = QUIET.with(20, 60, "kill", "pause");
     private static final Chaos LEADER_ALONE = QUIET.on("namespace").with(15, 45, "partition-leader-without-peers");
@@ -157,8 +154,6 @@ final class PlantedBugs {
     /** In clusters whose processes stand still or end. */
     private static List<PlantedBug> processes() {
         return List.of(
-                bug("read-option-default", PAUSE, LEADER_PAUSED, STALE),
-                bug("lease-without-heartbeat", PAUSE, LEADER_PAUSED, STALE),
                 bug("dedupe-left-out", PAUSE, KILLED_AND_PAUSED, DUPLICATE),
                 bug("dedupe-dropped-at-restart", KILL_MAJORITY, KILLED, DUPLICATE, DIVERGENT, REPLICAS_DIFFER),
                 bug(
@@ -306,6 +301,9 @@ final class PlantedBugs {
                         suite("raft-node", "io.walnut.node.raft.snapshot.SnapshotTransferTest")),
                 bug("prune-what-backups-need", suite("client/cli", "io.walnut.node.BackupTest")),
                 bug("deposed-leader-heard", PAUSE, raftLog),
+                // Chaos runs seldom find these two, because a leader that resumes after a pause steps down at once.
+                bug("read-option-default", PAUSE, deposed),
+                bug("lease-without-heartbeat", PAUSE, deposed),
                 bug("read-shares-an-old-round", PAUSE, deposed),
                 bug("read-confirmed-by-old-answers", PARTITION_LEADER, deposed),
                 bug("read-of-an-unready-leader", PAUSE, deposed));
