@@ -82,7 +82,7 @@ final class PowerCutWriter {
         if (!REPORTED.tryAcquire(Integer.parseInt(arguments[3]), 2, TimeUnit.MINUTES)) {
             System.exit(1);
         }
-        LoopFileSystem.cutPower(Path.of(arguments[0]).getParent(), () -> cutBegan = true);
+        LoopFileSystem.cutPower(Path.of(arguments[0], ".."), () -> cutBegan = true);
         cutEnded = true;
         print(out, "C");
         for (Thread thread : threads) {
