@@ -187,8 +187,7 @@ final class PlantedBugs {
                         BugTrial.NODE_ENDED,
                         BugTrial.CANNOT_READ),
                 // It is sent nothing of what it is thought to have.
-                bug("lost-log-still-counted", DISK_LOST, QUIET.with(20, 60, "lose-disk"), BugTrial.NOT_READY),
-                bug("vote-for-a-shorter-log", KILL_MAJORITY, KILLED_AND_PAUSED, LOST, DIVERGENT, BugTrial.NOT_READY));
+                bug("lost-log-still-counted", DISK_LOST, QUIET.with(20, 60, "lose-disk"), BugTrial.NOT_READY));
     }
 
     /** In clusters whose nodes have a network and a disk of their own each. */
@@ -301,6 +300,8 @@ final class PlantedBugs {
                         suite("raft-node", "io.walnut.node.raft.snapshot.SnapshotTransferTest")),
                 bug("prune-what-backups-need", suite("client/cli", "io.walnut.node.BackupTest")),
                 bug("deposed-leader-heard", PAUSE, raftLog),
+                // In chaos runs, a member that is behind is seldom the first to stand for election.
+                bug("vote-for-a-shorter-log", PARTITION_LEADER, deposed),
                 // Chaos runs seldom find these two, because a leader that resumes after a pause steps down at once.
                 bug("read-option-default", PAUSE, deposed),
                 bug("lease-without-heartbeat", PAUSE, deposed),

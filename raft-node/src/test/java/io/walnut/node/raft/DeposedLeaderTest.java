@@ -134,6 +134,23 @@ class DeposedLeaderTest {
                 .isPositive();
     }
 
+    @Test
+    void aMemberThatLacksAnAcknowledgedEntryDoesNotSucceedTheLeader() throws Exception {
+        awaitQuiet(append(leader, "before"));
+        gate.cutOff(third);
+        long acknowledged = append(leader, "acknowledged");
+        long term = cluster.node(second).status().term();
+
+        gate.cutOff(leader);
+        stand(third, leader);
+        await("the request for a vote", () -> cluster.node(second).status().term() > term);
+        await("quiet", () -> gate.isQuietFor(Duration.ofMillis(300)));
+
+        assertThat(cluster.node(third).status().role()).isNotEqualTo(RaftStatus.Role.LEADER);
+        elect(second, leader);
+        assertThat(append(second, "after")).isGreaterThan(acknowledged);
+    }
+
     /** Lets the read end while the member is cut off, and then checks a read during which it hears from the others again. */
     private void assertIsNotOlder(String deposed, CompletableFuture<Long> read, long acknowledged) throws Exception {
         assertFailsOrSees(read, acknowledged);
@@ -173,6 +190,11 @@ class DeposedLeaderTest {
 
     /** As a leader does that hands leadership over, without the leader. */
     private void elect(String member, String from) throws Exception {
+        stand(member, from);
+        await("another leader", () -> cluster.node(member).status().role() == RaftStatus.Role.LEADER);
+    }
+
+    private void stand(String member, String from) throws Exception {
         RaftServer.Division division = cluster.node(member).division();
         RaftRpcRequestProto request = RaftRpcRequestProto.newBuilder()
                 .setRequestorId(ByteString.copyFromUtf8(from))
@@ -186,7 +208,6 @@ class DeposedLeaderTest {
                         .setLeaderLastEntry(
                                 division.getRaftLog().getLastEntryTermIndex().toProto())
                         .build());
-        await("another leader", () -> cluster.node(member).status().role() == RaftStatus.Role.LEADER);
     }
 
     private long lastTerm(String member) {
