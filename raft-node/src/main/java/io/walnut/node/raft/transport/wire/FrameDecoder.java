@@ -37,7 +37,9 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
     /** The largest entry that can be configured, and what surrounds it. */
     static final int MAX_BODY_BYTES = 66 << 20;
 
+    /** A small frame arrives in one read. Of a large one, only this much is copied. */
     private static final int SMALLEST_READ_BYTES = 8 << 10;
+
     private static final int LARGEST_READ_BYTES = 256 << 10;
     private static final int READS_IN_A_ROW = 32;
 
@@ -71,12 +73,8 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
 
                     @Override
                     public int guess() {
-                        return direct
-                                ? header.length - filled
-                                : Math.clamp(
-                                        body == null ? 0 : body.writableBytes(),
-                                        SMALLEST_READ_BYTES,
-                                        LARGEST_READ_BYTES);
+                        return Math.clamp(
+                                body == null ? 0 : body.writableBytes(), SMALLEST_READ_BYTES, LARGEST_READ_BYTES);
                     }
                 };
             }

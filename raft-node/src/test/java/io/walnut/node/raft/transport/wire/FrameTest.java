@@ -126,7 +126,21 @@ class FrameTest {
     }
 
     @Test
-    void anEntryIsPassedOnWhereTheSocketPutIt() throws IOException {
+    void aSmallFrameTakesOneRead() throws IOException {
+        FrameDecoder decoder = new FrameDecoder();
+        List<Frame> received = new ArrayList<>();
+        EmbeddedChannel channel = receiver(decoder, received);
+        channel.writeInbound(Unpooled.wrappedBuffer(bytes(GREETING)));
+        Frame small = new Frame(1, entries(new byte[4096]));
+        ByteBuf sent = Unpooled.wrappedBuffer(bytes(small));
+
+        channel.writeInbound(read(decoder, sent, sent.readableBytes()));
+
+        assertThat(received).containsExactly(GREETING, small);
+    }
+
+    @Test
+    void aLargeEntryIsPassedOnWhereTheSocketPutIt() throws IOException {
         FrameDecoder decoder = new FrameDecoder();
         List<Entry> kept = new ArrayList<>();
         EmbeddedChannel channel = new EmbeddedChannel(decoder, new SimpleChannelInboundHandler<Frame>() {
@@ -136,7 +150,7 @@ class FrameTest {
             }
         });
         channel.writeInbound(Unpooled.wrappedBuffer(bytes(GREETING)));
-        ByteBuf sent = Unpooled.wrappedBuffer(bytes(new Frame(1, entries(new byte[100]))));
+        ByteBuf sent = Unpooled.wrappedBuffer(bytes(new Frame(1, entries(new byte[20_000]))));
         channel.writeInbound(read(decoder, sent, sent.readableBytes()));
         ByteBuf body = read(decoder, sent, sent.readableBytes());
         channel.writeInbound(body);
