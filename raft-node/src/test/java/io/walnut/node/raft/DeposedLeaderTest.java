@@ -25,7 +25,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A leader that was replaced and does not know it gives no linearizable read a state without what its successor has acknowledged. */
+/**
+ * A change of leader hides no acknowledged entry. A leader that was replaced and does not know it serves no stale linearizable read, and a
+ * member that lacks such an entry is not elected.
+ */
 @Tag("full")
 class DeposedLeaderTest {
     @TempDir
