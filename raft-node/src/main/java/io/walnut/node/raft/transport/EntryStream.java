@@ -259,14 +259,14 @@ final class EntryStream {
         hasFailed = true;
     }
 
-    /** The follower has refused a heartbeat that named this entry. */
+    /** The follower has refused a heartbeat that named this entry. Thread-safe. */
     void lacks(@Nullable TermIndex entry, long wanted) {
-        step(() -> {
+        loop.execute(() -> step(() -> {
             // While a snapshot is installed, the follower drops the entry for a good reason.
             if (!reading && entry != null && entry.equals(matched) && forgetLost(wanted)) {
                 goBack(wanted);
             }
-        });
+        }));
     }
 
     /**

@@ -42,7 +42,7 @@ final class FollowerAppender extends LogAppenderBase {
                 .build();
         this.log = (WalRaftLog) server.getRaftLog();
         this.heartbeats = new Heartbeats(this);
-        this.entries = new EntryStream(this, transport.sending, new DiskReader(this));
+        this.entries = new EntryStream(this, transport.sending.of(follower.getId()), new DiskReader(this));
     }
 
     @Override

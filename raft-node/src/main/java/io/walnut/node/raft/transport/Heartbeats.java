@@ -176,8 +176,7 @@ final class Heartbeats {
                 appender.transport.reads.check();
                 appender.getLeaderState().onFollowerCommitIndex(appender.getFollower(), reply.getFollowerCommit());
             }
-            case INCONSISTENCY ->
-                appender.transport.sending.execute(() -> appender.entries.lacks(matched, reply.getNextIndex()));
+            case INCONSISTENCY -> appender.entries.lacks(matched, reply.getNextIndex());
             case NOT_LEADER, UNRECOGNIZED -> appender.onFollowerTerm(reply.getTerm());
         }
     }

@@ -54,8 +54,8 @@ final class PeerTransport implements RaftServerRpc {
 
     /** Sends heartbeats and serves the control connections. Never waits. */
     final Loop control;
-    /** Sends a leader's entries, reads the answers, commits and applies. */
-    final Loop sending;
+
+    final SendingLoops sending;
     /** Reads a follower's entries, syncs them and answers. */
     private final Loop storing;
     /** Sends {@link PeerRequests}. */
@@ -85,7 +85,7 @@ final class PeerTransport implements RaftServerRpc {
         this.timeout = Duration.ofMillis(
                 RaftServerConfigKeys.Rpc.requestTimeout(server.getProperties()).toLong(TimeUnit.MILLISECONDS));
         this.control = new Loop("peer-control");
-        this.sending = new Loop("peer-send");
+        this.sending = new SendingLoops();
         this.storing = new Loop("peer-store");
         this.blocking = Executors.newCachedThreadPool(
                 Thread.ofPlatform().daemon().name("peer-connect").factory());
@@ -142,7 +142,7 @@ final class PeerTransport implements RaftServerRpc {
     private PeerLink newLink(Route route) {
         return new PeerLink(
                 switch (route.lane) {
-                    case DATA -> sending;
+                    case DATA -> sending.of(route.to);
                     case BULK, SNAPSHOT -> asking;
                     case CONTROL -> control;
                 },
