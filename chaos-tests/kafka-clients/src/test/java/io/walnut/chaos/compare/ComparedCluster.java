@@ -158,6 +158,10 @@ final class ComparedCluster implements AutoCloseable {
         await("three replicas of " + topic + " in sync", () -> inSync(topic));
     }
 
+    void awaitOutOfSync(String topic) {
+        await("a replica of " + topic + " out of sync", () -> !inSync(topic));
+    }
+
     private List<TopicPartitionInfo> partitions(String topic) throws Exception {
         return Objects.requireNonNull(admin.describeTopics(List.of(topic))
                         .allTopicNames()
