@@ -91,7 +91,7 @@ class RollingUpgradeTest {
             cluster.awaitReady(LocalCluster.START_TIMEOUT);
             Await.await(
                     "the check passes", () -> upgradeCommand(cluster, "check").exitCode() == 0);
-            assertThat(upgradeCommand(cluster, "status").exitCode()).isEqualTo(9);
+            assertThat(upgradeCommand(cluster, "status").exitCode()).isEqualTo(4);
             try (ProtocolsLoad load = new ProtocolsLoad(cluster, walnut)) {
                 roll(cluster, load::awaitMore, id -> upgrade(versions, id));
                 assertThat(upgradeCommand(cluster, "status").out()).contains("release 0.3.0 or later");

@@ -126,7 +126,7 @@ public final class UpgradeCommand implements Runnable {
                                     Printable.of(
                                             "walnut: the leader " + older.get()
                                                     + " runs a release before 0.4.0, so no switch is scheduled, and you can still roll back to that release; see 'walnut upgrade check'"));
-                    return ExitCode.REFUSED;
+                    return ExitCode.UNAVAILABLE;
                 }
                 UpgradeStatus status = ask(walnut.admin());
                 Map<String, @Nullable Object> fields = new LinkedHashMap<>();
