@@ -58,7 +58,10 @@ public final class BenchCommand implements Runnable {
     abstract static class Subcommand implements Callable<Integer>, PrintingCommand {
         final Terminal terminal;
 
-        @Option(names = "--log", defaultValue = "bench", description = "Log to use (default: ${DEFAULT-VALUE}).")
+        @Option(
+                names = "--log",
+                defaultValue = "bench",
+                description = "Log to use, which is not deleted afterwards (default: ${DEFAULT-VALUE}).")
         String log;
 
         @Option(

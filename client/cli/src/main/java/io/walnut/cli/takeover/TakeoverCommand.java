@@ -40,7 +40,8 @@ import picocli.CommandLine.Spec;
         description = {
             "Make a stopped standby the first member of a new cluster.",
             "Run it as the node's user, with the standby's configuration. Offsets, cursors and groups stay. It writes the new"
-                    + " configuration into the data directory, and cannot be undone. If the command is interrupted, run it again."
+                    + " configuration into the data directory, and cannot be undone. If the command is interrupted, run it again.",
+            "Exit code 7: something has no good copy, and the node stays a standby."
         })
 public final class TakeoverCommand implements Callable<Integer> {
     static final String CONFIG_FILE = "takeover.yaml";
