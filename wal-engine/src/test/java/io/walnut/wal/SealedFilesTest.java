@@ -151,6 +151,27 @@ class SealedFilesTest {
         }
     }
 
+    /** Otherwise a cleaner, which works from the start of the log, would never get past it. */
+    @Test
+    void aSegmentThatEndsWhereTheLogStartsIsReplaced() throws Exception {
+        try (Wal wal = filled(Wal.open(directory, Logs.inline()))) {
+            wal.trimBefore(5);
+            wal.truncateAfter(4);
+            wal.append(Logs.batch("again"));
+            var trimmed = new LsnRange(3, 5);
+            assertThat(wal.sealedFiles().parts()).extracting(Part::lsns).containsExactly(trimmed);
+
+            assertThat(wal.sealedFiles().pack(trimmed, _ -> null)).hasValue(5);
+        }
+        assertThat(reopened()).containsExactly("again");
+        try (Stream<Path> files = Files.list(directory)) {
+            assertThat(files.filter(Files::isRegularFile).toList())
+                    .allSatisfy(file -> assertThat(file)
+                            .content(StandardCharsets.ISO_8859_1)
+                            .doesNotContain(ALL.get(4)));
+        }
+    }
+
     @Test
     void aManifestFromBeforeATruncationIsRecognisedAndRebuilt() throws Exception {
         Path manifest = directory.resolve("MANIFEST");

@@ -173,8 +173,10 @@ final class SegmentChanges {
         boolean[] done = {false};
         runAndFree("replacing segments", freeing -> {
             Manifest.Entry made = file.entry();
+            // A truncation, a roll or a recovery can leave a listed segment that ends where the log starts.
+            boolean trimmedHole = old.isEmpty() && made.endLsn() <= state.segments.startLsn();
             if (truncations != state.tail.truncations()
-                    || made.endLsn() <= state.segments.startLsn()
+                    || trimmedHole
                     || !old.equals(state.segments.within(made.baseLsn(), made.endLsn()))) {
                 return;
             }
