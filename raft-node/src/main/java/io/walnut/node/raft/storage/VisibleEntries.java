@@ -13,6 +13,7 @@ import io.walnut.wal.logs.command.ReducedEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.LongSupplier;
@@ -273,11 +274,11 @@ final class VisibleEntries {
         if (index < now.first || index > now.last) {
             return null;
         }
-        long tag = isUnreadable(index) ? RecentTags.UNKNOWN : tag(index);
+        long tag = tagUnlessUnreadable(index);
         return tag == RecentTags.UNKNOWN ? null : EntryTag.termIndex(tag, index);
     }
 
-    /** Returns the headers of the visible entries in {@code [start, end)}. */
+    /** Returns the headers of the visible entries in {@code [start, end)}, without the {@linkplain #isUnreadable unreadable} ones. */
     LogEntryHeader[] headers(long start, long end) {
         while (true) {
             LogEntryHeader[] headers = headers(bounds, start, end);
@@ -295,14 +296,16 @@ final class VisibleEntries {
             return LogEntryHeader.EMPTY_ARRAY;
         }
         LogEntryHeader[] headers = new LogEntryHeader[Math.toIntExact(to - from)];
-        for (int i = 0; i < headers.length; i++) {
-            long tag = tag(from + i);
-            if (tag == RecentTags.UNKNOWN) {
+        int count = 0;
+        for (long index = from; index < to; index++) {
+            long tag = tagUnlessUnreadable(index);
+            if (tag != RecentTags.UNKNOWN) {
+                headers[count++] = EntryTag.header(tag, index);
+            } else if (!isUnreadable(index)) {
                 return null;
             }
-            headers[i] = EntryTag.header(tag, from + i);
         }
-        return headers;
+        return count == headers.length ? headers : Arrays.copyOf(headers, count);
     }
 
     @Nullable
@@ -334,6 +337,18 @@ final class VisibleEntries {
             return readTag(index);
         } catch (WalException e) {
             throw new IllegalStateException(name + ": cannot read the tag of entry " + index, e);
+        }
+    }
+
+    /** Like {@link #tag}, but the tag is also unknown if the entry is {@linkplain #isUnreadable unreadable}, or turns out to be. */
+    private long tagUnlessUnreadable(long index) {
+        try {
+            return isUnreadable(index) ? RecentTags.UNKNOWN : tag(index);
+        } catch (IllegalStateException e) {
+            if (isUnreadable(index)) {
+                return RecentTags.UNKNOWN;
+            }
+            throw e;
         }
     }
 

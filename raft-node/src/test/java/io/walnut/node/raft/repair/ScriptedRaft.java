@@ -194,11 +194,18 @@ final class ScriptedRaft {
         if (follower.isUp()) {
             follower.log.updateCommitIndex(
                     Math.min(last.getIndex(), leader.log.getLastCommittedIndex()), leader.term(), false);
-            if (last.getTerm() == leader.term() && leader.log.updateCommitIndex(last.getIndex(), leader.term(), true)) {
-                history.commit(leader.entry(leader.log.getLastCommittedIndex()));
+            if (last.getTerm() == leader.term()) {
+                commit(leader, last.getIndex());
             }
             follower.run(follower::apply);
             leader.run(leader::apply);
+        }
+    }
+
+    private void commit(SimulatedMember leader, long index) {
+        var _ = leader.log.getEntries(leader.log.getLastCommittedIndex() + 1, index + 1); // as Ratis does
+        if (leader.log.updateCommitIndex(index, leader.term(), true)) {
+            history.commit(leader.entry(leader.log.getLastCommittedIndex()));
         }
     }
 

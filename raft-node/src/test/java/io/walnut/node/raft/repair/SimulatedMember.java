@@ -1,6 +1,5 @@
 package io.walnut.node.raft.repair;
 
-import com.google.common.base.Throwables;
 import com.google.common.io.Closer;
 import io.walnut.node.raft.clean.Consensus;
 import io.walnut.node.raft.clean.MemberStore;
@@ -342,14 +341,9 @@ final class SimulatedMember implements Consensus {
 
     /** Returns null if the term of the entry is unknown. */
     TermIndex entry(long index) {
-        try {
-            return index < 0
-                    ? TermIndex.INITIAL_VALUE
-                    : index == snapshot().getIndex() ? snapshot() : log.getTermIndex(index);
-        } catch (IllegalStateException e) {
-            Throwables.throwIfUnchecked(Objects.requireNonNullElse(e.getCause(), e));
-            return null; // the log has recorded the damage
-        }
+        return index < 0
+                ? TermIndex.INITIAL_VALUE
+                : index == snapshot().getIndex() ? snapshot() : log.getTermIndex(index);
     }
 
     void write(List<LogEntryProto> entries) {

@@ -12,6 +12,7 @@ import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalOptions;
 import io.walnut.wal.WalPoisonedException;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -59,6 +60,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The contract of a Raft log, a sentence a test. */
 @SuppressWarnings("FutureReturnValueIgnored")
@@ -640,6 +643,31 @@ public class WalRaftLogTest {
         assertThat(damage.places()).isZero();
     }
 
+    /** Ratis asks for the headers before it commits. An exception would end the leader's thread that commits and steps down. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aLeaderCommitsUpToDamageThatItFindsOnTheWay(boolean asksForHeaders) throws Exception {
+        log.append(entries(TERM, 0, 10)).getFirst().get(10, TimeUnit.SECONDS);
+        snapshots.latest = TermIndex.valueOf(TERM, 4);
+        log.close();
+        damageOnDisk(entry(TERM, 7));
+        open(true);
+        // As after a repair of the entry, which is then damaged again.
+        damage.narrow(0, Long.MAX_VALUE, OffsetRanges.NONE);
+
+        if (asksForHeaders) {
+            assertThat(log.getEntries(5, 10))
+                    .extracting(LogEntryHeader::getIndex)
+                    .containsExactly(5L, 6L, 8L, 9L);
+        } else {
+            assertThat(log.updateCommitIndex(7, TERM, true)).isFalse();
+        }
+
+        assertThat(log.updateCommitIndex(9, TERM, true)).isTrue();
+        assertThat(log.getLastCommittedIndex()).isEqualTo(6);
+        assertThat(damage.firstFrom(0)).isEqualTo(7);
+    }
+
     @Test
     void entriesThatAreBeingDroppedCannotWinTheVoteBack(@TempDir Path group) throws Exception {
         log.append(entries(TERM, 0, 10)).getFirst().get(10, TimeUnit.SECONDS);
@@ -866,10 +894,15 @@ public class WalRaftLogTest {
     // ---- fixture
 
     private void open() throws IOException {
+        open(false);
+    }
+
+    private void open(boolean repairable) throws IOException {
         fedAtOpen.clear();
         disk = new GatedStorage(group.resolve("wal"));
         wal = Wal.open(disk, options());
         damage = new Damage("test");
+        damage.setRepairable(repairable);
         try {
             log = WalRaftLog.create(division(), storage, properties, wal, snapshots, damage);
             log.open(log.getSnapshotIndex(), fedAtOpen::add);
