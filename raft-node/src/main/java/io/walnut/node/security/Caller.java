@@ -102,7 +102,19 @@ public final class Caller {
         if (permission == Permission.STATUS) {
             return who.role() == Principal.Role.PEER || access.rules().allows(who, permission, log) || isStoredClient();
         }
-        return switch (verdict(permission, log)) {
+        return allows(verdict(permission, log), permission, log);
+    }
+
+    /** Returns whether the caller could create this log without an ACL on the cluster. */
+    public boolean mayCreateByName(String log) {
+        String topic = access.topics.governingTopic(log).orElse(log);
+        return access.allowsEverything(who)
+                || allows(
+                        access.stored.aclsOf(who).decideByName(Permission.CREATE, log, topic), Permission.CREATE, log);
+    }
+
+    private boolean allows(ClientAcls.Verdict verdict, Permission permission, String log) {
+        return switch (verdict) {
             case ALLOWED -> true;
             case DENIED -> false;
             case NONE ->

@@ -82,15 +82,18 @@ final class ClientAcls {
         if (permission == Permission.CREATE && !topic.equals(log) && isNewPartition(log, topic, topics)) {
             return decide(ResourceType.TOPIC, Operation.ALTER, topic);
         }
-        Verdict verdict = decide(ResourceType.TOPIC, onTopic(permission), log);
-        if (!topic.equals(log)) {
-            verdict = strongest(verdict, decide(ResourceType.TOPIC, onTopic(permission), topic));
-        }
+        Verdict verdict = decideByName(permission, log, topic);
         return verdict == Verdict.NONE
                         && permission == Permission.CREATE
                         && decide(ResourceType.CLUSTER, Operation.CREATE, Acl.CLUSTER) == Verdict.ALLOWED
                 ? Verdict.ALLOWED
                 : verdict;
+    }
+
+    /** Asks only the ACLs on a log and on its topic, which are the same for a log that is no partition. */
+    Verdict decideByName(Permission permission, String log, String topic) {
+        Verdict verdict = decide(ResourceType.TOPIC, onTopic(permission), log);
+        return topic.equals(log) ? verdict : strongest(verdict, decide(ResourceType.TOPIC, onTopic(permission), topic));
     }
 
     private static boolean isNewPartition(String log, String topic, TopicView topics) {

@@ -18,7 +18,6 @@ final class TopicAccess {
     private static final Map<AclOperation, ServiceOperation> OPERATIONS = Map.of(
             AclOperation.READ, ServiceOperation.READ,
             AclOperation.WRITE, ServiceOperation.APPEND,
-            AclOperation.CREATE, ServiceOperation.CREATE,
             AclOperation.DELETE, ServiceOperation.DELETE,
             AclOperation.DESCRIBE, ServiceOperation.DESCRIBE,
             AclOperation.DESCRIBE_CONFIGS, ServiceOperation.DESCRIBE,
@@ -64,7 +63,9 @@ final class TopicAccess {
         int grows = call.may(ServiceOperation.CREATE, Topics.partitionLog(topic.name(), topic.partitions()))
                 ? 1 << AclOperation.ALTER.code()
                 : 0;
-        return bits(OPERATIONS, call, topic.logName(0)) | grows;
+        // As in Kafka, CREATE on the cluster is not listed for each topic.
+        int creates = call.caller().mayCreateByName(topic.logName(0)) ? 1 << AclOperation.CREATE.code() : 0;
+        return bits(OPERATIONS, call, topic.logName(0)) | grows | creates;
     }
 
     static int bits(Map<AclOperation, ServiceOperation> operations, CallContext call, String log) {

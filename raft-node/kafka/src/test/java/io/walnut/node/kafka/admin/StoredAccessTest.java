@@ -37,6 +37,7 @@ import javax.net.ssl.SSLSocket;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.DescribeTopicsOptions;
 import org.apache.kafka.clients.admin.ScramCredentialInfo;
 import org.apache.kafka.clients.admin.ScramMechanism;
 import org.apache.kafka.clients.admin.UserScramCredentialDeletion;
@@ -212,6 +213,22 @@ class StoredAccessTest {
                             "Basic " + Base64.getEncoder().encodeToString((user + ":" + password).getBytes(UTF_8)));
             return http.send(request.build(), HttpResponse.BodyHandlers.discarding())
                     .statusCode();
+        }
+    }
+
+    @Test
+    void createOnTheClusterIsNotListedAmongTheOperationsOnATopic() throws Exception {
+        allow("creator", AclOperation.CREATE, ResourceType.CLUSTER, "kafka-cluster");
+        allow("creator", AclOperation.DESCRIBE, ResourceType.TOPIC, "orders");
+        allow("creator", AclOperation.CREATE, ResourceType.TOPIC, "secret");
+
+        try (Admin creator = Admin.create(settings(certificate("client:creator")))) {
+            var topics = creator.describeTopics(
+                            List.of("orders", "secret"), new DescribeTopicsOptions().includeAuthorizedOperations(true))
+                    .allTopicNames()
+                    .get();
+            assertThat(topics.get("orders").authorizedOperations()).doesNotContain(AclOperation.CREATE);
+            assertThat(topics.get("secret").authorizedOperations()).contains(AclOperation.CREATE);
         }
     }
 
