@@ -90,7 +90,7 @@ public class WalRaftLogTest {
     void openEmpty() throws IOException {
         Files.createDirectories(group.resolve("current"));
         RaftServerConfigKeys.Log.setPurgeGap(properties, 1);
-        open();
+        open(false);
         log.persistMetadata(RaftStorageMetadata.valueOf(TERM, RaftPeerId.valueOf("n1")));
     }
 

@@ -227,8 +227,10 @@ class StoredAccessTest {
                             List.of("orders", "secret"), new DescribeTopicsOptions().includeAuthorizedOperations(true))
                     .allTopicNames()
                     .get();
-            assertThat(topics.get("orders").authorizedOperations()).doesNotContain(AclOperation.CREATE);
-            assertThat(topics.get("secret").authorizedOperations()).contains(AclOperation.CREATE);
+            assertThat(requireNonNull(topics.get("orders")).authorizedOperations())
+                    .doesNotContain(AclOperation.CREATE);
+            assertThat(requireNonNull(topics.get("secret")).authorizedOperations())
+                    .contains(AclOperation.CREATE);
         }
     }
 
