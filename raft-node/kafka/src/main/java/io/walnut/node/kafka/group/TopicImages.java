@@ -113,6 +113,10 @@ final class TopicImages {
     /** Publishes the first image, which a coordinator must have before it becomes active. */
     synchronized void initialize() {
         publish(usedTopics(), new HashMap<>());
+        if (image.isEmpty()) {
+            // Without any image, the coordinator refuses all requests about the offsets of share groups.
+            coordinator.accept(delta(List.of(), Map.of()), metadata(image));
+        }
     }
 
     /** Publishes what has changed. Blocks while the coordinator deletes offsets. */

@@ -19,7 +19,10 @@ import java.util.Map;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.message.DeleteShareGroupOffsetsRequestData;
+import org.apache.kafka.common.message.DeleteShareGroupOffsetsRequestData.DeleteShareGroupOffsetsRequestTopic;
 import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.requests.DeleteShareGroupOffsetsRequest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -47,6 +50,19 @@ class GroupResourcesTest {
 
             cluster.start(1);
             assertThat(fetch(cluster, "billing", partition, true)).isEqualTo("4");
+        }
+    }
+
+    @Test
+    void coordinatorAnswersAboutShareGroupsBeforeAnyGroupHasUsedATopic() throws Exception {
+        try (var cluster = new KafkaCluster(directory, 1, Map.of())) {
+            var request = new DeleteShareGroupOffsetsRequestData()
+                    .setGroupId("missing")
+                    .setTopics(List.of(new DeleteShareGroupOffsetsRequestTopic().setTopicName("missing")));
+
+            assertThat(errorOf(call(
+                            cluster.port(1, "kafka"), new DeleteShareGroupOffsetsRequest.Builder(request).build())))
+                    .isEqualTo(Errors.GROUP_ID_NOT_FOUND);
         }
     }
 
