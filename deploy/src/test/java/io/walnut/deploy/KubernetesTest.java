@@ -268,7 +268,7 @@ class KubernetesTest {
         String clientSide = Guide.commands("apply").replace(" --server-side", "");
         guide.shell(clientSide).orThrow();
         release.awaitReady(3);
-        String secrets = release.field("secrets", "..resourceVersion");
+        String secrets = release.field("secrets", ".items[*].metadata.resourceVersion");
         List<String> first = pods();
         try (ServiceLoad load = load(Clients.DEFAULT)) {
             guide.shell(clientSide).orThrow();
@@ -277,7 +277,8 @@ class KubernetesTest {
             assertThat(guide.shell(Guide.commands("apply").replace("kubectl apply", "kubectl diff"))
                             .orThrow())
                     .isEmpty();
-            assertThat(release.field("secrets", "..resourceVersion")).isEqualTo(secrets);
+            assertThat(release.field("secrets", ".items[*].metadata.resourceVersion"))
+                    .isEqualTo(secrets);
 
             String nodes = release.field("secret/" + NAME + "-tls", ".data");
             guide.set("tls: {clients: [orders]}");
