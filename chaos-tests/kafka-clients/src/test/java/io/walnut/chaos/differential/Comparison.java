@@ -76,7 +76,10 @@ final class Comparison implements AutoCloseable {
             "group.consumer.assignment.interval.ms",
             "0",
             "group.share.assignment.interval.ms",
-            "0");
+            "0",
+            // The check deletes empty groups, and would run at a different moment in each system.
+            "offsets.retention.check.interval.ms",
+            "" + Duration.ofDays(7).toMillis());
 
     /** How often each listed difference has shown. */
     final Multiset<Difference> listed = EnumMultiset.create(Difference.class);
