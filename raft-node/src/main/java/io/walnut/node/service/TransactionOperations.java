@@ -146,6 +146,23 @@ public final class TransactionOperations {
         });
     }
 
+    /** Returns whether the state supports {@link #pin}. */
+    public boolean canPin() {
+        return replica.stateVersion() >= StateVersion.PINNED_TRANSACTIONS;
+    }
+
+    /** See {@link Command.PinTransaction}. Durable on a majority on return. */
+    public void pin(CallContext call, String id, ProducerEpoch producer) throws ServiceException {
+        Result _ = change(call, id, () -> apply(call, new Command.PinTransaction(id, producer)));
+    }
+
+    /** Returns whether the open transaction of a producer is pinned, as far as this node has applied it. Does not block. */
+    public boolean isPinned(String id, ProducerEpoch producer) {
+        return replica.transaction(id)
+                .filter(known -> known.pinned() && known.producer().equals(producer))
+                .isPresent();
+    }
+
     /** Commits or aborts the open transaction in all its logs. Durable on a majority on return. A retry succeeds again. */
     public void end(CallContext call, String id, ProducerEpoch producer, boolean commit) throws ServiceException {
         Result _ =

@@ -100,6 +100,9 @@ public final class StateVersion {
     /** Web hooks may have a handshake, another response, and sources in the URL or a form, which release 0.4.0 would not apply. */
     public static final int WEB_HOOK_HANDSHAKES = 5;
 
+    /** A transaction may be pinned to one connection of its producer. */
+    public static final int PINNED_TRANSACTIONS = 5;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0");
 

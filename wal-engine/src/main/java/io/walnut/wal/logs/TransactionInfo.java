@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  *     transaction; or null
  * @param sinceMs when the id got its status. For an open transaction, this is when its first log joined
  * @param logIds the logs of an open transaction, in the order in which they joined. Includes those that were deleted since
+ * @param pinned whether the open transaction has been pinned; see {@code Command.PinTransaction}
  */
 public record TransactionInfo(
         String id,
@@ -18,7 +19,8 @@ public record TransactionInfo(
         int timeoutMs,
         Status status,
         long sinceMs,
-        List<Long> logIds) {
+        List<Long> logIds,
+        boolean pinned) {
     /** The longest id, in UTF-8. */
     public static final int MAX_ID_BYTES = 1024;
 
@@ -35,6 +37,23 @@ public record TransactionInfo(
         logIds = List.copyOf(logIds);
     }
 
+    /** For an id without a pinned transaction. */
+    public TransactionInfo(
+            String id,
+            ProducerEpoch producer,
+            @Nullable ProducerEpoch previous,
+            int timeoutMs,
+            Status status,
+            long sinceMs,
+            List<Long> logIds) {
+        this(id, producer, previous, timeoutMs, status, sinceMs, logIds, false);
+    }
+
+    public TransactionInfo withPin() {
+        return new TransactionInfo(id, producer, previous, timeoutMs, status, sinceMs, logIds, true);
+    }
+
+    /** Drops the pin. */
     public TransactionInfo with(Status next, long nextSinceMs, List<Long> nextLogIds) {
         return new TransactionInfo(id, producer, previous, timeoutMs, next, nextSinceMs, nextLogIds);
     }

@@ -54,6 +54,15 @@ final class BatchSender {
     /** The logs in which a late copy of an old batch may have set the sequence back, as it does in Kafka. */
     final Set<String> repeatedIn = new HashSet<>();
 
+    /** Whether it gives batches up after one attempt and then reuses their sequences, as librdkafka does when the application aborts. */
+    boolean impatient;
+
+    /** Whether a transaction of this epoch has been aborted. See "Delayed requests" in docs/reference/kafka.md. */
+    boolean hasAborted;
+
+    /** The logs in which it has reused sequences. A batch that was given up may have taken them. */
+    private final Set<String> reusedIn = new HashSet<>();
+
     private record SentBatch(List<WrittenRecord> records, ProduceRequest request) {}
 
     /** The transactional id is null for a producer that is only idempotent. */
@@ -81,7 +90,7 @@ final class BatchSender {
             scene.model.promises.whenAppended(records.getFirst(), appended.andThen(record -> judge(record, before)));
             pending.add(new SentBatch(records, request(log, records, Scene.pick(random, CODECS))));
         }
-        for (int attempt = 0; attempt < BrokerConnections.ATTEMPTS && !pending.isEmpty(); attempt++) {
+        for (int attempt = 0; attempt < (impatient ? 1 : BrokerConnections.ATTEMPTS) && !pending.isEmpty(); attempt++) {
             List<SentBatch> sent = List.copyOf(pending);
             List<AbstractResponse> responses = brokers.exchange(
                     brokers.leaderFor(attempt),
@@ -107,15 +116,26 @@ final class BatchSender {
                 } else if (batch.equals(pending.getFirst()) && !BrokerConnections.isRetriable(error)) {
                     boolean lostSequence =
                             error == Errors.OUT_OF_ORDER_SEQUENCE_NUMBER || error == Errors.UNKNOWN_PRODUCER_ID;
+                    boolean mayBePinned = hasAborted && !scene.calm && error == Errors.UNKNOWN_PRODUCER_ID;
                     check(
-                            !lostSequence || !mustContinue || repeatedIn.contains(log),
+                            !lostSequence
+                                    || !mustContinue
+                                    || repeatedIn.contains(log)
+                                    || reusedIn.contains(log)
+                                    || mayBePinned,
                             "a Kafka producer continues its sequence",
                             answer::errorMessage);
-                    if (error != Errors.UNKNOWN_PRODUCER_ID || answer.logStartOffset() >= 0) {
+                    if (error != Errors.UNKNOWN_PRODUCER_ID
+                            || answer.logStartOffset() >= 0
+                            || brokers.separatesRecords) {
                         return error;
                     }
                 }
             }
+        }
+        if (impatient && !pending.isEmpty()) {
+            pending.forEach(batch -> nextSequences.merge(log, -batch.records.size(), Integer::sum));
+            reusedIn.add(log);
         }
         return pending.isEmpty() ? Errors.NONE : Errors.REQUEST_TIMED_OUT;
     }
@@ -137,7 +157,9 @@ final class BatchSender {
     private void judge(ModelRecord record, WrittenRecord before) {
         record.log.mark(Feature.KAFKA_PRODUCER);
         check(
-                before == null || !scene.model.promises.copies(before).isEmpty(),
+                before == null
+                        || reusedIn.contains(record.log.name)
+                        || !scene.model.promises.copies(before).isEmpty(),
                 "no batch overtakes an earlier one",
                 () -> record + " precedes " + before);
         long forgottenMs = scene.scheduler.millis()

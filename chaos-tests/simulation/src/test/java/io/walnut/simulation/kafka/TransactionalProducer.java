@@ -25,7 +25,7 @@ import org.apache.kafka.common.requests.EndTxnResponse;
 import org.apache.kafka.common.requests.InitProducerIdRequest;
 import org.apache.kafka.common.requests.InitProducerIdResponse;
 
-/** Follows the Java client's protocol for transactions. A transaction stays open between its tasks, so that anything can happen to it. */
+/** Follows the protocol for transactions as the Java client or librdkafka does. A transaction stays open between its tasks, so that anything can happen to it. */
 final class TransactionalProducer {
     private static final List<Integer> TIMEOUTS_MS = List.of(1000, 60_000, 900_000, 900_000);
     private static final short VERSION = 3;
@@ -80,12 +80,18 @@ final class TransactionalProducer {
             return false;
         }
         OwnTransaction own = transaction;
-        own.failed = (own.logs.add(log) && !endsEpochs && join(log) != Errors.NONE)
-                || sender.send(random, log, record -> watch(own, record)) != Errors.NONE;
-        if (own.failed) {
+        if (own.logs.add(log) && !endsEpochs && join(log) != Errors.NONE) {
+            own.failed = true;
+            end(random, false);
+            return false;
+        }
+        sender.impatient = brokers.separatesRecords && !brokers.scene.calm && random.nextBoolean();
+        Errors error = sender.send(random, log, record -> watch(own, record));
+        if (error != Errors.NONE) {
+            own.failed = !(sender.impatient && error == Errors.REQUEST_TIMED_OUT);
             end(random, false);
         }
-        return !own.failed;
+        return error == Errors.NONE;
     }
 
     private void watch(OwnTransaction own, ModelRecord record) {
@@ -136,6 +142,7 @@ final class TransactionalProducer {
                 own.uncommitted::toString);
         if (!BrokerConnections.isRetriable(error)) {
             transaction = new OwnTransaction();
+            sender.hasAborted |= !own.commits;
             if (endsEpochs && error == Errors.NONE) {
                 begin(response.data().producerId(), response.data().producerEpoch());
             } else if (own.failed || error != Errors.NONE) {

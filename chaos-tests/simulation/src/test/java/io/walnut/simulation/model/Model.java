@@ -213,7 +213,11 @@ public final class Model {
             // RemovalRules judges these.
             case Command.Expire _, Command.Retain _, Command.Compact _ -> {}
             // These must not change any record.
-            case Command.ResolveProducer _, Command.SweepPacks _, Command.AdoptPacks _, Command.ChangePages _ -> {}
+            case Command.PinTransaction _,
+                    Command.ResolveProducer _,
+                    Command.SweepPacks _,
+                    Command.AdoptPacks _,
+                    Command.ChangePages _ -> {}
             case Command.ForgetDeletedLogs _ -> logs.values().forEach(log -> log.hidden = false);
         }
     }

@@ -426,6 +426,12 @@ public sealed interface Command {
     }
 
     /**
+     * Notes that the open transaction of a producer may have records that the producer has given up. Only the leader that writes this
+     * knows their connection, and no leader accepts the transaction's records from another one. Does nothing without such a transaction.
+     */
+    record PinTransaction(String id, ProducerEpoch producer) implements Command {}
+
+    /**
      * Commits or aborts a transaction in all its logs. Repeating the last outcome is not an error.
      *
      * @param newProducerId 0 to keep the producer's epoch. Otherwise the next epoch begins, as with {@link InitTransactions}, and the result
@@ -542,6 +548,7 @@ public sealed interface Command {
             case Compact compact when !compact.compaction().holds().isEmpty() -> StateVersion.DELETE_HOLDS;
             case Compact compact when compact.lagMs() != Compact.ANY_LAG -> StateVersion.LAG_CHECKS;
             case EndTransaction end when end.endsEpoch() -> StateVersion.EPOCH_PER_TRANSACTION;
+            case PinTransaction _ -> StateVersion.PINNED_TRANSACTIONS;
             case ChangeAccess _ -> StateVersion.ACCESS_TABLE;
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
             case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;

@@ -198,6 +198,12 @@ final class CommandCodec {
                         .producer(join.producer())
                         .ids(join.logIds())
                         .finish();
+            case Command.PinTransaction pin ->
+                new FieldWriter(53)
+                        .i64(0)
+                        .text(pin.id())
+                        .producer(pin.producer())
+                        .finish();
             case Command.EndTransaction end -> {
                 FieldWriter fields = new FieldWriter(end.endsEpoch() ? 49 : 30)
                         .i64(end.timestampMs())

@@ -212,6 +212,7 @@ final class CommandDecoder {
             case 51 -> new Command.UseQueues(first, QueueCodec.requests(bytes));
             case 52 ->
                 new Transaction(first, items(bytes, ItemPrefix.FLAGS, 0), List.of(), QueueCodec.settlements(bytes));
+            case 53 -> new Command.PinTransaction(transactionalId(bytes), producer(bytes));
             default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };
     }

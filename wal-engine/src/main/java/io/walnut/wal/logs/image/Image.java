@@ -114,6 +114,9 @@ public final class Image {
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
 
+    /** Takes the place of the status of an open transaction that is pinned. */
+    static final int PINNED = 4;
+
     private static final int BUFFER_BYTES = 1 << 16;
     static final BatchLocation NO_BATCH = new BatchLocation(0, 0, 0, 0, 0, 0);
 
@@ -340,7 +343,7 @@ public final class Image {
                 putProducer(out, previous);
             }
             putVarint(out, known.timeoutMs());
-            out.writeByte(STATUSES.indexOf(known.status()));
+            out.writeByte(known.pinned() ? PINNED : STATUSES.indexOf(known.status()));
             putVarint(out, known.sinceMs());
             putVarint(out, known.logIds().size());
             for (long logId : known.logIds()) {

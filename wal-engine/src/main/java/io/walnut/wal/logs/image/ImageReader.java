@@ -375,7 +375,7 @@ public final class ImageReader {
         long logs = in.varint();
         if (producer.producerId() < 1
                 || id.length() > TransactionInfo.MAX_ID_BYTES
-                || status >= Image.STATUSES.size()
+                || status > Image.PINNED
                 || logs < 0
                 || logs > LogSeries.MAX_LOGS) {
             throw new MalformedException("image: a transactional id of " + id.length() + " characters with " + producer
@@ -385,7 +385,16 @@ public final class ImageReader {
         while (logIds.size() < logs) {
             logIds.add(in.varint());
         }
-        return new TransactionInfo(id, producer, previous, timeoutMs, Image.STATUSES.get(status), sinceMs, logIds);
+        boolean pinned = status == Image.PINNED;
+        return new TransactionInfo(
+                id,
+                producer,
+                previous,
+                timeoutMs,
+                pinned ? TransactionInfo.Status.OPEN : Image.STATUSES.get(status),
+                sinceMs,
+                logIds,
+                pinned);
     }
 
     private static OffsetRanges readRanges(ImageInput in) throws IOException, MalformedException {

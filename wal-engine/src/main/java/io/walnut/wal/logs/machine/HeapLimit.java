@@ -203,6 +203,7 @@ public record HeapLimit(long bytes) {
                         Command.Trim _,
                         Command.Delete _,
                         Command.DeleteSeries _,
+                        Command.PinTransaction _,
                         Command.EndTransaction _,
                         Command.ExpireTransactions _,
                         Command.Expire _,

@@ -246,6 +246,7 @@ public final class LogStateMachine implements LogSeries.Logs {
                 case Command.DeleteSeries delete -> series.delete(delete.series());
                 case Command.InitTransactions init -> transactions.init(init, advanceTime(init.timestampMs()));
                 case Command.JoinTransaction join -> transactions.join(join, advanceTime(join.timestampMs()));
+                case Command.PinTransaction pin -> transactions.pin(pin);
                 case Command.EndTransaction end -> transactions.end(end, advanceTime(end.timestampMs()));
                 case Command.ExpireTransactions expire ->
                     transactions.expire(expire, advanceTime(expire.timestampMs()));

@@ -128,9 +128,18 @@ final class TransactionTable {
                     known.timeoutMs(),
                     Status.OPEN,
                     known.status() == Status.OPEN ? known.sinceMs() : nowMs,
-                    all));
+                    all,
+                    known.pinned()));
             return DONE;
         });
+    }
+
+    Result pin(Command.PinTransaction pin) {
+        TransactionInfo known = byId.get(pin.id());
+        if (known != null && known.status() == Status.OPEN && known.producer().equals(pin.producer())) {
+            put(known.withPin());
+        }
+        return DONE;
     }
 
     Result end(Command.EndTransaction end, long nowMs) {

@@ -211,6 +211,14 @@ public class CommandTest {
     }
 
     @Test
+    void aPinHasTheBytesOfTheFormatAndNeedsVersion5() throws Exception {
+        Command command = new Command.PinTransaction("t", PRODUCER);
+        assertThat(hex(command)).isEqualTo("0135" + "0000000000000000" + "010074" + "070000000000000002000000");
+        assertThat(Command.decode(command.encode())).isEqualTo(command);
+        assertThat(command.stateVersion()).isEqualTo(5);
+    }
+
+    @Test
     void theKindsFrom49HaveTheBytesOfTheFormatAndNeedVersion4() throws Exception {
         for (Map.Entry<String, Command> each : KINDS_FROM_49.entrySet()) {
             Command command = each.getValue();

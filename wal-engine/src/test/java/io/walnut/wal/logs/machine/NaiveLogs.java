@@ -207,6 +207,7 @@ final class NaiveLogs {
                     Command.DeleteSeries _,
                     Command.InitTransactions _,
                     Command.JoinTransaction _,
+                    Command.PinTransaction _,
                     Command.EndTransaction _,
                     Command.Archive _,
                     Command.SweepPacks _,

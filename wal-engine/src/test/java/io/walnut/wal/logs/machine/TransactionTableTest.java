@@ -99,6 +99,25 @@ class TransactionTableTest {
         assertThat(append(conditional(3, Command.NO_EPOCH))).isNull();
     }
 
+    @Test
+    void aPinLastsUntilItsTransactionEnds() throws Exception {
+        logs.apply(new Command.PinTransaction("t", new ProducerEpoch(7, 1)));
+        assertThat(isPinned()).isFalse();
+        logs.apply(new Command.PinTransaction("t", FIRST));
+        logs.apply(join(6, FIRST));
+        logs.restart();
+        assertThat(isPinned()).isTrue();
+
+        logs.apply(end(true));
+        logs.apply(new Command.PinTransaction("t", FIRST));
+        logs.apply(join(7, FIRST));
+        assertThat(isPinned()).isFalse();
+    }
+
+    private boolean isPinned() {
+        return logs.index.transaction("t").orElseThrow().pinned();
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void aFirstWriterEpochAbortsTheOpenTransaction(boolean byAppend) {

@@ -3,6 +3,7 @@ package io.walnut.node.kafka.transaction;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.hash.Hashing;
 import io.walnut.node.kafka.transaction.ProducerConnections.Kind;
+import io.walnut.node.kafka.transaction.ProducerConnections.Pin;
 import io.walnut.node.kafka.wire.CloseConnectionException;
 import io.walnut.node.kafka.wire.KafkaPort;
 import io.walnut.node.kafka.wire.KafkaRequest;
@@ -16,6 +17,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.AbstractRequest;
@@ -72,10 +74,10 @@ public final class DelayedRequestGuard {
             throws ServiceException {
         Kind kind = request.body().apiKey() == ApiKeys.TXN_OFFSET_COMMIT ? Kind.OFFSETS : Kind.TRANSACTIONS;
         return takeTurn(
-                request, transactionalId, producer, kind, request.body().data().hashCode());
+                request, transactionalId, producer, kind, request.body().data().hashCode(), () -> Pin.IMPOSSIBLE);
     }
 
-    /** Like {@link #enter}, for one batch of a Produce. A client may repeat it together with other batches than before. */
+    /** Like {@link #enter}, for one batch of a Produce. A client may repeat it together with other batches than before. May write to the log. */
     public ProducerTurn enterBatch(
             KafkaRequest<ProduceRequest> request, ProducerEpoch producer, String log, long sequence)
             throws ServiceException {
@@ -85,11 +87,24 @@ public final class DelayedRequestGuard {
                 .putLong(sequence)
                 .hash()
                 .asInt();
-        return takeTurn(request, request.body().transactionalId(), producer, Kind.RECORDS, hash);
+        String id = request.body().transactionalId();
+        return takeTurn(request, id, producer, Kind.RECORDS, hash, () -> pinOf(id, producer, log));
+    }
+
+    private Pin pinOf(String transactionalId, ProducerEpoch producer, String log) {
+        if (transactions.isPinned(transactionalId, producer)) {
+            return Pin.PRESENT;
+        }
+        return transactions.canPin() && transactions.hasJoined(log, producer) ? Pin.POSSIBLE : Pin.IMPOSSIBLE;
     }
 
     private ProducerTurn takeTurn(
-            KafkaRequest<?> request, String transactionalId, ProducerEpoch producer, Kind kind, int requestHash)
+            KafkaRequest<?> request,
+            String transactionalId,
+            ProducerEpoch producer,
+            Kind kind,
+            int requestHash,
+            Supplier<Pin> pin)
             throws ServiceException {
         long term = leadership.term();
         requireLeader(term);
@@ -110,7 +125,25 @@ public final class DelayedRequestGuard {
         }
         try {
             requireLeader(term);
-            requireCurrent(guarded.connections, request, kind, requestHash);
+            long connection = Long.parseLong(request.context().connectionId);
+            switch (guarded.connections.judge(kind, connection, requestHash, pin.get(), environment.nanoTime())) {
+                case CURRENT -> noteEnd(guarded.connections, request.body(), transactionalId, producer);
+                case MUST_PIN -> {
+                    transactions.pin(request.call(), transactionalId, producer);
+                    requireLeader(term);
+                }
+                // Clients retry these two errors on the same connection, and do not report them to the application.
+                case MUST_BE_REPEATED ->
+                    throw (kind == Kind.RECORDS ? Errors.NOT_ENOUGH_REPLICAS : Errors.COORDINATOR_LOAD_IN_PROGRESS)
+                            .exception("the request may belong to an earlier transaction; send it again");
+                // This error makes a client abort, and ask for a new epoch.
+                case PINNED_ELSEWHERE ->
+                    throw Errors.UNKNOWN_PRODUCER_ID.exception(
+                            "the transaction may have records of an aborted one, from another connection; abort it and repeat it");
+                case ABANDONED ->
+                    throw new CloseConnectionException(
+                            "found a request of a transaction on a connection that its producer has replaced, expected it on the newer one");
+            }
         } catch (ServiceException | RuntimeException e) {
             guarded.lock.unlock();
             throw e;
@@ -124,21 +157,14 @@ public final class DelayedRequestGuard {
         }
     }
 
-    private void requireCurrent(ProducerConnections connections, KafkaRequest<?> request, Kind kind, int requestHash) {
-        long connection = Long.parseLong(request.context().connectionId);
-        switch (connections.judge(kind, connection, requestHash, environment.nanoTime())) {
-            case CURRENT -> {
-                if (request.body() instanceof EndTxnRequest end && !end.data().committed()) {
-                    connections.aborted(KafkaPort.nextConnection());
-                }
+    private void noteEnd(
+            ProducerConnections connections, AbstractRequest request, String transactionalId, ProducerEpoch producer) {
+        if (request instanceof EndTxnRequest end) {
+            if (!end.data().committed()) {
+                connections.aborted(KafkaPort.nextConnection());
+            } else if (transactions.isPinned(transactionalId, producer)) {
+                connections.committedPinned();
             }
-            // Clients retry these two errors on the same connection, and do not report them to the application.
-            case MUST_BE_REPEATED ->
-                throw (kind == Kind.RECORDS ? Errors.NOT_ENOUGH_REPLICAS : Errors.COORDINATOR_LOAD_IN_PROGRESS)
-                        .exception("the request may belong to an earlier transaction; send it again");
-            case ABANDONED ->
-                throw new CloseConnectionException(
-                        "found a request of a transaction on a connection that its producer has replaced, expected it on the newer one");
         }
     }
 

@@ -13,6 +13,11 @@ import java.util.concurrent.TimeUnit;
  * <p>That leaves two cases in which a late request looks exactly like a current one: the client has aborted instead of repeating it,
  * or has repeated it at another leader. Only a round trip tells them apart. The request is refused with an error that clients retry, and its
  * connection is trusted when the same request comes again, because nobody reads the answers on an abandoned connection.
+ *
+ * <p>After an abort, records are not refused like that, because librdkafka cannot finish its next abort while a batch waits for a retry.
+ * They are accepted, and pin the transaction to their connection. The client has added their log to this transaction, so it cannot commit
+ * before records of its own are acknowledged. If it has abandoned the connection, those come on another one and fail the transaction.
+ * A commit therefore proves the connection.
  */
 final class ProducerConnections {
     /** A copy that follows sooner may have been sent before the refusal, by a client that keeps its connection after a timeout. */
@@ -30,9 +35,19 @@ final class ProducerConnections {
         RECORDS
     }
 
+    /** What the state says about the transaction of a request with records. */
+    enum Pin {
+        /** Also for requests without records. */
+        IMPOSSIBLE,
+        POSSIBLE,
+        PRESENT
+    }
+
     enum Verdict {
         CURRENT,
+        MUST_PIN,
         MUST_BE_REPEATED,
+        PINNED_ELSEWHERE,
         ABANDONED
     }
 
@@ -68,12 +83,18 @@ final class ProducerConnections {
 
     private long lastAbandoned = NONE;
 
+    /** If so, no other leader has acknowledged records of the open transaction. */
+    private boolean hasAborted;
+
+    /** The connection of the last pin that this leader has written. */
+    private long pinnedTo = NONE;
+
     ProducerConnections(long trustedFrom) {
         this.trustedFrom = trustedFrom;
     }
 
     /** @param requestHash is the same for a request and its repeat */
-    Verdict judge(Kind kind, long connection, int requestHash, long nowNanos) {
+    Verdict judge(Kind kind, long connection, int requestHash, Pin pin, long nowNanos) {
         Newest newest = byKind.get(kind);
         if (connection == lastAbandoned || (newest != null && connection < newest.connection)) {
             return Verdict.ABANDONED;
@@ -84,6 +105,13 @@ final class ProducerConnections {
             byKind.put(kind, newest);
         }
 
+        if (pin == Pin.PRESENT) {
+            return connection == pinnedTo ? Verdict.CURRENT : Verdict.PINNED_ELSEWHERE;
+        }
+        if (pin == Pin.POSSIBLE && hasAborted && !isTrusted(connection)) {
+            pinnedTo = connection;
+            return Verdict.MUST_PIN;
+        }
         newest.trusted = isTrusted(connection) || newest.isRepeat(requestHash, nowNanos);
         return newest.trusted ? Verdict.CURRENT : Verdict.MUST_BE_REPEATED;
     }
@@ -93,8 +121,17 @@ final class ProducerConnections {
                 || byKind.values().stream().anyMatch(each -> each.trusted && each.connection == connection);
     }
 
+    /** Notes a commit of a pinned transaction that was judged current. */
+    void committedPinned() {
+        Newest records = byKind.get(Kind.RECORDS);
+        if (records != null && records.connection == pinnedTo) {
+            records.trusted = true;
+        }
+    }
+
     /** Notes an abort that was judged current. Only its own connection is known to have no earlier request on its way. */
     void aborted(long nextConnection) {
+        hasAborted = true;
         trustedFrom = nextConnection;
         byKind.replaceAll((kind, newest) -> kind == Kind.TRANSACTIONS ? newest : new Newest(newest.connection));
     }

@@ -252,7 +252,7 @@ class KafkaTransactionsTest {
     /** Like librdkafka, this client has one connection for its transactions, and another one for records and offsets. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void abortKeepsBothConnectionsOfAProducerAndRefusesWhatItHasGivenUp(boolean recordsOnOlder) throws Exception {
+    void abortCausesNoErrorOnTheConnectionForRecords(boolean recordsOnOlder) throws Exception {
         String name = "two-connections-" + recordsOnOlder;
         TopicPartition partition = createTopic(admin, name, 1);
         commit(admin, name, partition, 1);
@@ -266,28 +266,57 @@ class KafkaTransactionsTest {
             expect(coordinator, producer.end(false, 3), Errors.NONE);
 
             expect(coordinator, producer.addPartitions(partition), Errors.NONE);
-            repeat(records, producer.produce(name, 1, "first"));
-            expect(records, producer.produce(name, 2, "second"), Errors.NONE);
-            expect(coordinator, producer.addOffsets(name), Errors.NONE);
-            expect(records, producer.commitOffset(name, partition, 2), Errors.NONE);
-            expect(coordinator, producer.end(true, 3), Errors.NONE);
+            expect(records, producer.produce(name, 1, "aborted"), Errors.NONE);
+            expect(coordinator, producer.end(false, 3), Errors.NONE);
 
             expect(coordinator, producer.addPartitions(partition), Errors.NONE);
-            expect(coordinator, producer.addOffsets(name), Errors.NONE);
-            expect(coordinator, producer.end(false, 3), Errors.NONE);
+            expect(records, producer.produce(name, 2, "first"), Errors.NONE);
+            expect(records, producer.produce(name, 3, "second"), Errors.NONE);
+            expect(coordinator, producer.end(true, 3), Errors.NONE);
+
+            // The commit has proven the connection, so this transaction survives its loss.
             expect(coordinator, producer.addPartitions(partition), Errors.NONE);
+            expect(records, producer.produce(name, 4, "third"), Errors.NONE);
             expect(coordinator, producer.addOffsets(name), Errors.NONE);
-            expect(records, producer.produce(name, 3, "late"), Errors.NOT_ENOUGH_REPLICAS);
-            expect(records, producer.produce(name, 4, "late"), Errors.NOT_ENOUGH_REPLICAS);
-            expect(records, producer.commitOffset(name, partition, 9), Errors.COORDINATOR_LOAD_IN_PROGRESS);
+            expect(records, producer.commitOffset(name, partition, 2), Errors.NONE);
             try (var next = accepted()) {
-                expect(next, producer.produce(name, 3, "third"), Errors.NONE);
+                expect(next, producer.produce(name, 4, "third"), Errors.NONE);
             }
             expect(coordinator, producer.end(true, 3), Errors.NONE);
         }
 
         assertThat(readCommitted(cluster, partition, 3)).containsExactly("first", "second", "third");
         assertThat(fetch(cluster, name, partition, true)).isEqualTo("2");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void batchThatWasGivenUpFailsTheNextTransaction(boolean restarts) throws Exception {
+        String name = "pinned-" + restarts;
+        TopicPartition partition = createTopic(admin, name, 1);
+        RawProducer producer;
+        try (var givenUp = accepted();
+                var coordinator = accepted()) {
+            producer = RawProducer.init(coordinator, name);
+            expect(coordinator, producer.addPartitions(partition), Errors.NONE);
+            expect(coordinator, producer.end(false, 3), Errors.NONE);
+            expect(coordinator, producer.addPartitions(partition), Errors.NONE);
+            expect(givenUp, producer.produce(name, 0, "late"), Errors.NONE);
+        }
+        if (restarts) {
+            cluster.stop(1);
+            cluster.start(1);
+            cluster.awaitReady();
+        }
+
+        try (var next = accepted()) {
+            expect(next, producer.produce(name, 0, "not a repeat"), Errors.UNKNOWN_PRODUCER_ID);
+            RawProducer again = RawProducer.init(next, name);
+            expect(next, again.addPartitions(partition), Errors.NONE);
+            expect(next, again.produce(name, 0, "committed"), Errors.NONE);
+            expect(next, again.end(true, 3), Errors.NONE);
+        }
+        assertThat(readCommitted(cluster, partition, 1)).containsExactly("committed");
     }
 
     @Test

@@ -6,8 +6,11 @@ import static io.walnut.node.kafka.transaction.ProducerConnections.Kind.TRANSACT
 import static io.walnut.node.kafka.transaction.ProducerConnections.Verdict.ABANDONED;
 import static io.walnut.node.kafka.transaction.ProducerConnections.Verdict.CURRENT;
 import static io.walnut.node.kafka.transaction.ProducerConnections.Verdict.MUST_BE_REPEATED;
+import static io.walnut.node.kafka.transaction.ProducerConnections.Verdict.MUST_PIN;
+import static io.walnut.node.kafka.transaction.ProducerConnections.Verdict.PINNED_ELSEWHERE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.kafka.transaction.ProducerConnections.Pin;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
@@ -60,7 +63,39 @@ class ProducerConnectionsTest {
         assertThat(judge(OFFSETS, 10, "c", 0)).isEqualTo(CURRENT);
     }
 
+    @Test
+    void recordsAfterAnAbortPinEachTransactionUntilOneCommits() {
+        connections.aborted(11);
+        assertThat(records(1, Pin.POSSIBLE, 0)).isEqualTo(MUST_PIN);
+        assertThat(records(1, Pin.PRESENT, 100)).isEqualTo(CURRENT);
+        assertThat(records(1, Pin.POSSIBLE, 200)).isEqualTo(MUST_PIN);
+
+        connections.committedPinned();
+
+        assertThat(records(1, Pin.POSSIBLE, 300)).isEqualTo(CURRENT);
+    }
+
+    @Test
+    void pinRefusesEvenATrustedConnection() {
+        connections.aborted(11);
+        assertThat(records(1, Pin.POSSIBLE, 0)).isEqualTo(MUST_PIN);
+
+        assertThat(records(11, Pin.PRESENT, 0)).isEqualTo(PINNED_ELSEWHERE);
+        assertThat(records(11, Pin.PRESENT, 100)).isEqualTo(PINNED_ELSEWHERE);
+    }
+
+    @Test
+    void newLeaderNeitherContinuesAPinnedTransactionNorPinsOne() {
+        assertThat(records(1, Pin.PRESENT, 0)).isEqualTo(PINNED_ELSEWHERE);
+        assertThat(records(1, Pin.POSSIBLE, 0)).isEqualTo(MUST_BE_REPEATED);
+    }
+
     private ProducerConnections.Verdict judge(ProducerConnections.Kind kind, long connection, String request, long ms) {
-        return connections.judge(kind, connection, request.hashCode(), TimeUnit.MILLISECONDS.toNanos(ms));
+        return connections.judge(
+                kind, connection, request.hashCode(), Pin.IMPOSSIBLE, TimeUnit.MILLISECONDS.toNanos(ms));
+    }
+
+    private ProducerConnections.Verdict records(long connection, Pin pin, long ms) {
+        return connections.judge(RECORDS, connection, 0, pin, TimeUnit.MILLISECONDS.toNanos(ms));
     }
 }
