@@ -174,19 +174,28 @@ final class LogLookup {
         KeyLookups.requireCompacted(log, replica.policy(log.id()));
     }
 
-    /** Throws if an open transaction hides records below an offset, so that the caller cannot have read them. */
-    void requireReadable(CallContext call, LogInfo log, long offset) throws ServiceException {
-        if (offset <= log.endOffset() && offset > replica.stableOffset(log)) {
-            confirm(call); // another node may have applied the end of the transaction first
-            long stable = replica.stableOffset(log);
-            if (offset > stable) {
-                throw ServiceException.rejected(new Result.Rejection(
-                        Result.Reason.OFFSET_BEYOND_END,
-                        hidden(log, stable) + "; use an offset up to that one, or wait until the transaction has ended",
-                        log.startOffset(),
-                        stable,
-                        0));
-            }
+    /**
+     * Throws unless the caller can have read the records below an offset. The state checks only the end of the log, which the records of an
+     * open transaction may have moved by the time that it gets the command.
+     */
+    void requireReadable(CallContext call, LogInfo seen, long offset) throws ServiceException {
+        if (offset <= replica.stableOffset(seen)) {
+            return;
+        }
+        confirm(call); // another node may have applied an append or the end of the transaction first
+        LogInfo log = replica.find(seen.id()).orElseThrow(() -> ServiceException.notFound(seen.name()));
+        long stable = replica.stableOffset(log);
+        if (offset > stable) {
+            boolean beyondEnd = offset > log.endOffset();
+            throw ServiceException.rejected(new Result.Rejection(
+                    Result.Reason.OFFSET_BEYOND_END,
+                    beyondEnd
+                            ? "log '" + log.name() + "' has no offset " + offset + ": it ends at " + log.endOffset()
+                            : hidden(log, stable)
+                                    + "; use an offset up to that one, or wait until the transaction has ended",
+                    log.startOffset(),
+                    beyondEnd ? log.endOffset() : stable,
+                    0));
         }
     }
 

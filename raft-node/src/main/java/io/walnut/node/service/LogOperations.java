@@ -234,7 +234,7 @@ public final class LogOperations {
     public LogInfo trim(CallContext call, String name, long logId, long beforeOffset) throws ServiceException {
         return calls.run(call, ServiceOperation.TRIM, name, () -> {
             ArgumentChecks.checkOffset(beforeOffset);
-            lookup.requireReadable(call, lookup.atLeader(call, name, Command.ANY_LOG), beforeOffset);
+            lookup.requireReadable(call, lookup.atLeader(call, name, logId), beforeOffset);
             return change(call, name, new Command.Trim(name, logId, beforeOffset));
         });
     }

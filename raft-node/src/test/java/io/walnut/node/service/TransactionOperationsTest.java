@@ -165,6 +165,22 @@ class TransactionOperationsTest {
         }
     }
 
+    /** By the time that such a command is applied, the transaction may have appended up to its offset. */
+    @Test
+    void anOffsetBeyondTheEndIsRefusedWithoutACommand() {
+        var beyond = new CursorUpdate("log", "c", 4, OptionalLong.empty(), Command.NO_EPOCH);
+        long applied = member.replica.appliedIndex();
+        for (CallRunner.Work<?> call : List.<CallRunner.Work<?>>of(
+                () -> member.service.cursors().commit(CALL, Command.ANY_LOG, beyond),
+                () -> member.service.appends().appendAll(CALL, List.of(), List.of(beyond)),
+                () -> member.service.logs().trim(CALL, "log", Command.ANY_LOG, 4))) {
+            assertThatThrownBy(call::run)
+                    .hasFieldOrPropertyWithValue("code", Code.OFFSET_BEYOND_END)
+                    .hasMessageContaining("it ends at 3");
+        }
+        assertThat(member.replica.appliedIndex()).isEqualTo(applied);
+    }
+
     @ParameterizedTest
     @ValueSource(ints = {3, 4})
     void aConditionFailsBehindATransactionAndNamesTheReadableEnd(int version) {
