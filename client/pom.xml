@@ -125,7 +125,7 @@
             </goals>
             <configuration>
               <target>
-                <replaceregexp match="// @@protoc_insertion_point\(class_scope:.*" encoding="UTF-8"
+                <replaceregexp match="// @@protoc_insertion_point\(class_scope:.*" flags="g" encoding="UTF-8"
                     replace="@Override public com.google.protobuf.Descriptors.Descriptor getDescriptorForType() { return getDescriptor(); }">
                   <fileset dir="${project.build.directory}/generated-sources/protobuf"/>
                 </replaceregexp>
