@@ -7,9 +7,11 @@ import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaMethodReference;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The simulated packages take their clocks, timeouts, threads and random numbers from {@code Environment}. */
+@Tag("full")
 class DeterminismRuleTest {
     private static final String SIMULATED =
             "io\\.walnut\\.(wal\\.logs\\.|node\\.(LogGroup|LogMaintenance|(append|batch|keys|pack|rate|read|retention|service|tier|raft\\.clock|kafka\\.(fetch|produce|records|topic|transaction))\\.)).*";

@@ -7,6 +7,7 @@ import io.walnut.simulation.model.Coverage;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -15,13 +16,20 @@ class ProductSimulationTest {
     private final Simulation simulation = ProductWorld.simulation(coverage);
 
     @Test
-    void fixedSeedsKeepAllPromises() {
-        simulation.check(LongStream.rangeClosed(1, 25));
-        assertThat(coverage.pairs(true))
-                .hasSizeGreaterThan(coverage.pairs(false).size());
+    void aFewSeedsKeepAllPromises() {
+        simulation.check(LongStream.rangeClosed(1, 3));
     }
 
     @Test
+    @Tag("full")
+    void moreSeedsLetNineInTenPairsOfFeaturesMeet() {
+        simulation.check(LongStream.rangeClosed(4, 28));
+        assertThat(coverage.pairs(true))
+                .hasSizeGreaterThan(9 * coverage.pairs(false).size());
+    }
+
+    @Test
+    @Tag("full")
     void aSeedReplaysExactlyInAnotherJvm(@TempDir Path directory) throws Exception {
         Simulation.Run here = simulation.run(7);
         assertThat(SimulationProcess.run(directory, List.of("-Dwalnut.seed=7"), "0"))

@@ -15,8 +15,11 @@ import io.walnut.simulation.operator.OlderVolumes;
 import io.walnut.simulation.operator.Takeovers;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Administration;
+import io.walnut.simulation.workload.BadRequests;
+import io.walnut.simulation.workload.Describing;
 import io.walnut.simulation.workload.Jobs;
 import io.walnut.simulation.workload.Mishaps;
+import io.walnut.simulation.workload.Races;
 import io.walnut.simulation.workload.Reading;
 import io.walnut.simulation.workload.Recipes;
 import io.walnut.simulation.workload.Scene;
@@ -120,6 +123,9 @@ public final class ProductWorld implements World {
                 new KafkaClients(scene),
                 new Recipes(scene),
                 new Jobs(scene),
+                new Races(scene),
+                new Describing(scene),
+                new BadRequests(scene),
                 new TopicUse(scene));
         var weights = new SplittableRandom(weightSeed);
         actions.clear();
@@ -141,6 +147,7 @@ public final class ProductWorld implements World {
         Duration pause =
                 Duration.ofNanos(random.nextLong(Scene.pick(random, List.of(1L, 10L, 100L, 400L)) * 1_000_000));
         Scene.pick(random, actions).run(random);
+        scene.troubles.look();
         scheduler.runFor(pause);
     }
 
@@ -167,6 +174,7 @@ public final class ProductWorld implements World {
         letDaysPass(8);
         reading.verifyAll(random);
         FinalChecks.afterQuietWeek(scene);
+        scene.model.requireSettingsApplied(scheduler.millis());
         for (Activity activity : activities) {
             activity.afterQuietWeek(random);
             scene.awaitClients();
@@ -182,8 +190,9 @@ public final class ProductWorld implements World {
     private void letDaysPass(int days) {
         scheduler.say(days + " quiet days pass.");
         for (int part = 0; part < 6; part++) {
-            scheduler.jump(
-                    Duration.ofDays(days).plusMillis(scene.model.clockSlackMs).dividedBy(6));
+            scheduler.jump(Duration.ofDays(days)
+                    .plusMillis(scene.model.clocks.totalSlack())
+                    .dividedBy(6));
             scheduler.runFor(part < 5 ? Duration.ofSeconds(2) : ROUND);
         }
     }

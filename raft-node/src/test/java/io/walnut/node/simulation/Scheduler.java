@@ -1,5 +1,6 @@
 package io.walnut.node.simulation;
 
+import com.google.common.base.Strings;
 import com.google.common.base.Throwables;
 import com.google.common.collect.Iterables;
 import com.google.common.math.LongMath;
@@ -48,6 +49,8 @@ public final class Scheduler implements AutoCloseable {
     private long nanos;
     private long timerCount;
     private long turns;
+    private long jumps;
+    private String step = "start";
 
     /** An action that the driver runs at a simulated time. */
     public final class Timer {
@@ -137,7 +140,7 @@ public final class Scheduler implements AutoCloseable {
 
     /** Adds a sentence to the trace. It must not depend on anything but the seed, as a temporary path would. */
     public void say(String sentence) {
-        trace.add(sentence);
+        trace.add(Strings.padStart(step, 5, ' ') + "  " + sentence);
     }
 
     /** Fails the run after the current turn, even if the code under test would catch an exception. */
@@ -187,6 +190,7 @@ public final class Scheduler implements AutoCloseable {
     /** Moves the clocks at once, as if all machines had been suspended. Each periodic task then runs once, not once for each period. */
     public void jump(Duration duration) {
         runReady();
+        jumps++;
         nanos += duration.toNanos();
         runReady();
     }
@@ -195,6 +199,15 @@ public final class Scheduler implements AutoCloseable {
     void interruptAndRun(Thread thread) {
         thread.interrupt();
         Optional.ofNullable(ready.remove(thread.threadId())).ifPresent(Runnable::run);
+    }
+
+    public long jumps() {
+        return jumps;
+    }
+
+    /** Sets the label of the following sentences of the trace. */
+    void beginStep(String label) {
+        step = label;
     }
 
     void reseed(long seed) {

@@ -106,6 +106,9 @@ class SchedulerTest {
                 300);
         Simulation.Run shrunk = simulation.shrink(simulation.run(1));
         assertThat(shrunk.rule()).isEqualTo("not both");
-        assertThat(shrunk.trace()).containsExactlyInAnyOrder("draws 3", "draws 7");
+        assertThat(shrunk.trace())
+                .hasSize(2)
+                .anyMatch(line -> line.matches(" *\\d+  draws 3"))
+                .anyMatch(line -> line.matches(" *\\d+  draws 7"));
     }
 }

@@ -42,8 +42,8 @@ public record Simulation(World.Factory worlds, int steps) {
         }
 
         public String report() {
-            return "-Dwalnut.seed=" + seed + " -Dwalnut.steps=" + Joiner.on(',').join(steps) + "\n  "
-                    + String.join("\n  ", trace) + "\n"
+            return "-Dwalnut.seed=" + seed + " -Dwalnut.steps=" + Joiner.on(',').join(steps) + "\n"
+                    + String.join("\n", trace) + "\n"
                     + (failure == null ? "Passed, with the digest " + digest() + "." : failure.toString());
         }
     }
@@ -86,10 +86,12 @@ public record Simulation(World.Factory worlds, int steps) {
             try (World world = worlds.create(scheduler, generator(seed, -1, scheduler))) {
                 for (int step : chosen) {
                     begun.add(step);
+                    scheduler.beginStep(String.valueOf(step));
                     world.step(generator(seed, step, scheduler));
                     scheduler.runReady();
                 }
                 var _ = generator(seed, -2, scheduler);
+                scheduler.beginStep("end");
                 world.finish();
                 scheduler.runReady();
             } catch (Exception | AssertionError e) {

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /**
@@ -27,6 +28,12 @@ public final class ScriptedGroup implements Closeable {
     public final List<SimulatedNode> nodes = new ArrayList<>();
     private final Path directory;
     private final List<Committed> committed = new ArrayList<>();
+
+    /** Runs in each thread of a node that is about to propose a command, and may block it. */
+    public Consumer<ByteBuffer> beforeProposal = _ -> {};
+
+    /** Counts the elections, and the changes of a node's connection. */
+    public long changes;
 
     UpgradeSchedule schedule = UpgradeSchedule.NONE;
     long term;
@@ -113,6 +120,10 @@ public final class ScriptedGroup implements Closeable {
 
     /** Reacts to a node that has started, stopped, or lost or regained its connection. */
     void changed() {
+        changes++;
+        if (connected().size() < nodes.size()) {
+            model.clocks.loseMajority();
+        }
         if (leader().isPresent()) {
             connected().forEach(node -> node.member.follow(term, leader.node.id));
             commitSoon();

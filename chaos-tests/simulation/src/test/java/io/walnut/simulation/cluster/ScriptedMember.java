@@ -13,6 +13,10 @@ import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.task.Environment;
+import io.walnut.simulation.model.EntryText;
+import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -135,15 +139,24 @@ final class ScriptedMember implements RaftMember {
         if (entry.command() != null) {
             node.disk.write(index, entry.command());
             ByteBuffer result = state.apply(index, entry.command().duplicate());
-            check(
-                    result.equals(entry.result()),
-                    "replicas agree",
-                    () -> node.id + " has another result for entry " + index);
+            check(result.equals(entry.result()), "replicas agree", () -> disagreement(index, entry, result));
         }
         applied = index;
         Optional.ofNullable(unanswered.remove(index))
                 .ifPresent(answer ->
                         answer.complete(new Applied(index, entry.result().duplicate())));
+    }
+
+    private String disagreement(long index, ScriptedGroup.Committed entry, ByteBuffer result) {
+        try {
+            return "entry " + index + " is "
+                    + EntryText.of(group.model, Command.decode(entry.command().duplicate())) + ". "
+                    + node.id + " has the result " + Result.decode(result.duplicate())
+                    + ", and a replica that never restarts has "
+                    + Result.decode(entry.result().duplicate());
+        } catch (MalformedException e) {
+            return node.id + " has another result for entry " + index + ": " + e;
+        }
     }
 
     void passBarriers() {
@@ -185,6 +198,9 @@ final class ScriptedMember implements RaftMember {
 
     @Override
     public CompletableFuture<Applied> submit(ByteBuffer command) {
+        if (!group.scheduler.isDriver()) {
+            group.beforeProposal.accept(command.duplicate());
+        }
         return stage(List.of(command), null);
     }
 

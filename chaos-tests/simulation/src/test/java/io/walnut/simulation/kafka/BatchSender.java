@@ -92,6 +92,7 @@ final class BatchSender {
         }
         for (int attempt = 0; attempt < (impatient ? 1 : BrokerConnections.ATTEMPTS) && !pending.isEmpty(); attempt++) {
             List<SentBatch> sent = List.copyOf(pending);
+            var errors = new ProducerErrors(scene);
             List<AbstractResponse> responses = brokers.exchange(
                     brokers.leaderFor(attempt),
                     sent.stream().map(SentBatch::request).toList());
@@ -110,6 +111,7 @@ final class BatchSender {
                 SentBatch batch = sent.get(i);
                 brokers.client.say("gets " + (error == Errors.NONE ? "offset " + answer.baseOffset() : error) + " for "
                         + batch.records);
+                errors.judge(error, producer.producerId(), log);
                 if (error == Errors.NONE) {
                     scene.model.promises.acknowledged(log, answer.baseOffset(), batch.records);
                     pending.remove(batch);
@@ -163,7 +165,7 @@ final class BatchSender {
                 "no batch overtakes an earlier one",
                 () -> record + " precedes " + before);
         long forgottenMs = scene.scheduler.millis()
-                + scene.model.clockSlackMs
+                + scene.model.clocks.totalSlack()
                 - KafkaClients.idleTime(scene).toMillis();
         for (ModelRecord copy : scene.model.promises.copies(record.payload)) {
             check(

@@ -73,6 +73,12 @@ final class BrokerConnections {
                 .orElse(client.anyNode(random));
     }
 
+    /** Lets the requests that it has given up arrive before its next one. */
+    void awaitLateRequests(RandomGenerator random) throws InterruptedException {
+        scene.scheduler.after(0, () -> network.deliverLateRequests(random, client::equals));
+        client.environment.sleep(Duration.ofMillis(20));
+    }
+
     /** Repeats a request until its answer is final. Giving up looks like a retriable error. */
     AbstractResponse call(AbstractRequest request) throws InterruptedException, ExecutionException {
         for (int attempt = 0; attempt < ATTEMPTS; attempt++) {

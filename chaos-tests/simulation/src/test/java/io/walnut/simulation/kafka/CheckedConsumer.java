@@ -167,7 +167,8 @@ final class CheckedConsumer {
                             record != null
                                     && Objects.equals(record.payload.key(), text(fetched.key()))
                                     && Objects.equals(record.payload.value(), text(fetched.value()))
-                                    && Math.abs(record.timeMs() - fetched.timestamp()) <= model.clockSlackMs,
+                                    && Math.abs(record.timeMs() - fetched.timestamp())
+                                            <= model.clocks.slackSince(record.appendedIndex),
                             "records are unaltered",
                             () -> "found " + fetched + ", expected " + record);
                     check(
@@ -216,7 +217,11 @@ final class CheckedConsumer {
         for (AbstractResponse response : brokers.exchange(client.anyNode(random), List.of(request))) {
             if (BrokerConnections.errorOf(response) == Errors.NONE
                     && index == model.index()
-                    && (timeMs < 0 || model.clockSlackMs == 0)) {
+                    && (timeMs < 0
+                            || model.find(name)
+                                    .orElseThrow()
+                                    .live()
+                                    .allMatch(record -> model.clocks.slackSince(record.appendedIndex) == 0))) {
                 long found = ((ListOffsetsResponse) response)
                         .topics()
                         .getFirst()

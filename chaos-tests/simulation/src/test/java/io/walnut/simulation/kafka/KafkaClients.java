@@ -62,7 +62,11 @@ public final class KafkaClients implements Activity {
             if (!writes) {
                 stream.end(random, random.nextInt(3) > 0);
             } else if (!stream.write(random, log)) {
-                return;
+                if (!stream.hasKeptItsEpoch()) {
+                    return;
+                }
+                stream.write(random, log); // at once, while the batch that it has given up is still on its way
+                stream.end(random, true);
             }
         }
     }
@@ -108,7 +112,7 @@ public final class KafkaClients implements Activity {
     private void requireForgotten(TransactionalProducer stream) {
         scene.scheduler.say("The producers are idle.");
         for (int round = 0; round < 3; round++) {
-            scene.scheduler.jump(idleTime(scene).plusHours(1).plusMillis(scene.model.clockSlackMs));
+            scene.scheduler.jump(idleTime(scene).plusHours(1).plusMillis(scene.model.clocks.totalSlack()));
             scene.scheduler.runFor(Duration.ofSeconds(2));
         }
         var producers = scene.group

@@ -85,6 +85,9 @@ final class TransactionalProducer {
             end(random, false);
             return false;
         }
+        if (sender.hasAborted && random.nextBoolean()) {
+            brokers.awaitLateRequests(random);
+        }
         sender.impatient = brokers.separatesRecords && !brokers.scene.calm && random.nextBoolean();
         Errors error = sender.send(random, log, record -> watch(own, record));
         if (error != Errors.NONE) {
@@ -92,6 +95,11 @@ final class TransactionalProducer {
             end(random, false);
         }
         return error == Errors.NONE;
+    }
+
+    /** Returns whether it has aborted a transaction instead of repeating a batch. */
+    boolean hasKeptItsEpoch() {
+        return sender != null && sender.impatient && !transaction.ending;
     }
 
     private void watch(OwnTransaction own, ModelRecord record) {
@@ -176,7 +184,8 @@ final class TransactionalProducer {
 
         if (response.error() == Errors.NONE) {
             endsEpochs = model.version() >= StateVersion.EPOCH_PER_TRANSACTION && random.nextBoolean();
-            brokers.separatesRecords = !endsEpochs && response.data().producerEpoch() % 2 == 1;
+            brokers.separatesRecords = !endsEpochs
+                    && (response.data().producerId() + response.data().producerEpoch()) % 3 != 0;
             begin(response.data().producerId(), response.data().producerEpoch());
         }
         return sender != null;
@@ -189,10 +198,12 @@ final class TransactionalProducer {
     }
 
     private AbstractResponse call(AbstractRequest request) throws Exception {
+        var errors = new ProducerErrors(brokers.scene);
         AbstractResponse response = brokers.call(request);
         Errors error = BrokerConnections.errorOf(response);
         if (error != Errors.NONE) {
             client.say("gets " + error);
+            errors.judge(error, sender == null ? 0 : sender.producer.producerId(), null);
         }
         return response;
     }

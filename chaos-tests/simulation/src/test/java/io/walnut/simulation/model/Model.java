@@ -2,7 +2,6 @@ package io.walnut.simulation.model;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.simulation.BrokenRule;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
@@ -12,16 +11,17 @@ import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
-import io.walnut.wal.logs.command.Settlement;
 import io.walnut.wal.logs.machine.ArchiveIndex;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -29,9 +29,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The records that the committed entries have added, shown and removed. The model does not predict what a command does, which would copy
- * the state machine and its mistakes. It applies the command to a replica that never restarts and has no files, and demands a reason from
- * the manual for each change.
+ * The records that the committed entries have added, shown and removed. The rules come from the manual. The model applies each command to
+ * a replica that never restarts and has no files, and judges the result and the changes. Where the manual leaves the leader a choice, as in
+ * retention, it reads from that replica what has happened, and demands a reason.
  */
 public final class Model {
     public final Promises promises = new Promises(this);
@@ -39,8 +39,18 @@ public final class Model {
 
     public final ModelQueues queues = new ModelQueues(this);
 
+    public final WrongClocks clocks = new WrongClocks();
+
     /** How far wrong clocks may have moved a time. */
     public long clockSlackMs;
+
+    /** The last entry that has pinned a transaction, or -1. */
+    public long pinnedIndex = -1;
+
+    /** The number of unnamed producers that a log remembers. */
+    int maxProducers = 10_000;
+
+    final ModelCursors cursors = new ModelCursors(this);
 
     final LogStateMachine replica = new LogStateMachine();
     long nowMs;
@@ -48,14 +58,21 @@ public final class Model {
     /** When the version of the state last changed. */
     long upgradedMs = Long.MIN_VALUE;
 
+    long upgradedIndex = -1;
+
     private final NavigableMap<Long, ModelLog> logs = new TreeMap<>();
     private final NavigableMap<Long, SortedMap<String, String>> access = new TreeMap<>(Map.of(-1L, new TreeMap<>()));
     private final RemovalRules removals = new RemovalRules(this);
+    private final LogRules logRules = new LogRules(this);
+    private final ModelAppends appends = new ModelAppends(this);
+    private final Map<Result.Reason, Long> lastRefusals = new EnumMap<>(Result.Reason.class);
+    private final Set<Runnable> watchers = new LinkedHashSet<>();
     private final Coverage coverage;
     private final Consumer<String> trace;
     private long index = -1;
     private long term;
     private int versionAtElection;
+    private int versionBefore;
     private long replayedEntries;
 
     public Model(Coverage coverage, Consumer<String> trace) {
@@ -67,6 +84,8 @@ public final class Model {
     public Model forReplayOf(long entries) {
         var other = new Model(coverage, trace);
         other.clockSlackMs = clockSlackMs;
+        other.clocks.inherit(clocks, entries, nowMs);
+        other.maxProducers = maxProducers;
         other.replayedEntries = entries;
         return other;
     }
@@ -118,6 +137,17 @@ public final class Model {
         return logs.values().stream().filter(log -> log.name.equals(name));
     }
 
+    /** Returns the log of this name, or else the partitions of the topic. */
+    public List<ModelLog> logsOf(String name) {
+        return find(name)
+                .map(List::of)
+                .orElseGet(() -> IntStream.iterate(0, number -> number + 1)
+                        .mapToObj(number -> find(name + "/" + number))
+                        .takeWhile(Optional::isPresent)
+                        .map(Optional::orElseThrow)
+                        .toList());
+    }
+
     public List<ModelLog> logs() {
         return logs.values().stream().filter(ModelLog::exists).toList();
     }
@@ -130,39 +160,141 @@ public final class Model {
         }
         index = entryIndex;
         nowMs = timeMs;
+        clocks.committed(index, nowMs);
         if (encoded == null) {
             return null;
         }
-        Result result = replica.apply(index, encoded.duplicate());
+        Command command = null;
+        Result result = null;
         try {
-            Command command = Command.decode(encoded.duplicate());
-            boolean accepted = !(result instanceof Result.Rejected);
-            if (accepted) {
-                coverage.committed(command);
-                accept(command, result);
-            }
-            transactions.judge(accepted ? command : null);
-            logs().forEach(log -> compare(log, accepted ? command : null));
+            command = Command.decode(encoded.duplicate());
+            versionBefore = replica.version();
+            result = replica.apply(index, encoded.duplicate());
+            judge(command, result);
+            Command accepted = result instanceof Result.Rejected ? null : command;
+            logs().forEach(log -> compare(log, accepted));
             queues.compare();
+            transactions.compare();
         } catch (MalformedException | IOException e) {
             throw new BrokenRule("commands are well-formed", e.toString());
+        } catch (BrokenRule | RuntimeException e) {
+            trace.accept("Entry " + index + " is " + EntryText.of(this, command) + ". Its result is " + result + ".");
+            throw e;
         }
+        List.copyOf(watchers).forEach(Runnable::run);
         return result.encode();
     }
 
+    /** Checks that the settings of all logs have taken effect, after the leader has had days for that. */
+    public void requireSettingsApplied(long timeMs) {
+        logs().forEach(log -> removals.requireApplied(log, timeMs));
+    }
+
+    /** Runs an action after each command, until the result is run. */
+    public Runnable watch(Runnable action) {
+        watchers.add(action);
+        return () -> watchers.remove(action);
+    }
+
+    /** Returns whether the state has refused something for this reason after an index. The model has judged that refusal. */
+    public boolean hasRefused(Result.Reason reason, long afterIndex) {
+        return lastRefusals.getOrDefault(reason, -1L) > afterIndex;
+    }
+
+    /** Returns its argument, which may be null. */
+    Result.Rejection noteRefusal(Result.Rejection rejection) {
+        if (rejection != null) {
+            lastRefusals.put(rejection.reason(), index);
+        }
+        return rejection;
+    }
+
+    /** The switch to a version can be lost with its leader, while a command that needs it is not. */
+    Grounds ofOlderState() {
+        return new Grounds().may(versionBefore < StateVersion.latest(), Result.Reason.MALFORMED);
+    }
+
+    private void judge(Command command, Result result) throws IOException {
+        Result.Rejection rejection = result instanceof Result.Rejected(Result.Rejection why) ? noteRefusal(why) : null;
+        grounds(command).ifPresent(grounds -> grounds.and(ofOlderState()).judge(rejection, "the command"));
+        if (rejection == null) {
+            coverage.committed(command);
+        }
+        switch (command) {
+            case Command.Append append -> appends.append(append, result);
+            case Command.Transaction atomic -> appends.appendAll(atomic, result);
+            case Command.ResolveProducer resolve ->
+                log(resolve.logId()).producers.resolve(resolve, rejection == null ? (Result.Opened) result : null);
+            default -> {
+                if (rejection == null) {
+                    accept(command, result);
+                }
+            }
+        }
+    }
+
+    /** Empty for the commands whose parts are judged one by one, and for the leader's own, which only have to take effect in the end. */
+    private Optional<Grounds> grounds(Command command) {
+        return Optional.ofNullable(
+                switch (command) {
+                    case Command.Create create -> logRules.create(create.name(), Map.of());
+                    case Command.Configure change ->
+                        change.create()
+                                ? logRules.create(change.name(), change.changes())
+                                : logRules.alter(change.name(), change.logId(), change.changes());
+                    case Command.Alter alter -> logRules.change(alter.name(), alter.logId());
+                    case Command.Seal seal -> logRules.change(seal.name(), seal.logId());
+                    case Command.Delete delete -> logRules.change(delete.name(), delete.logId());
+                    case Command.Trim trim ->
+                        logRules.change(
+                                trim.name(),
+                                trim.logId(),
+                                (log, grounds) ->
+                                        grounds.must(trim.beforeOffset() > log.end, Result.Reason.OFFSET_BEYOND_END));
+                    case Command.Fence fence ->
+                        logRules.change(
+                                fence.name(),
+                                fence.logId(),
+                                (log, grounds) -> grounds.must(fence.epoch() < log.writerEpoch, Result.Reason.FENCED));
+                    case Command.CommitCursor commit ->
+                        logRules.change(
+                                commit.name(),
+                                commit.logId(),
+                                (log, grounds) -> grounds.and(cursors.grounds(moveOf(commit, log), nowMs)));
+                    case Command.CreateSeries create -> logRules.create(create);
+                    case Command.GrowSeries grow -> logRules.grow(grow);
+                    case Command.ConfigureSeries alter -> logRules.alter(alter);
+                    case Command.DeleteSeries delete -> logRules.change(delete.series());
+                    case Command.SkipOffsets skip -> logRules.skip(skip);
+                    case Command.Lease lease -> cursors.grounds(lease);
+                    case Command.OpenProducer open ->
+                        log(open.logId()).producers.grounds(open);
+                    case Command.ResolveProducer resolve ->
+                        log(resolve.logId()).producers.grounds(resolve);
+                    case Command.InitTransactions init -> transactions.grounds(init);
+                    case Command.JoinTransaction join -> transactions.grounds(join);
+                    case Command.EndTransaction end -> transactions.grounds(end);
+                    case Command.UseQueues _, Command.ChangeAccess _, Command.Upgrade _, Command.PinTransaction _ ->
+                        new Grounds();
+                    default -> null;
+                });
+    }
+
+    private static Command.CursorMove moveOf(Command.CommitCursor commit, ModelLog log) {
+        return new Command.CursorMove(log.id, commit.cursor(), Command.ANY_OFFSET, commit.offset(), Command.NO_EPOCH);
+    }
+
     /** Has no default, so that a new command does not compile before the model knows it. */
-    private void accept(Command command, Result result) throws IOException {
+    private void accept(Command command, Result result) {
         switch (command) {
             case Command.Create create -> configure(created(create.name()), create.settings());
-            case Command.Alter alter -> configure(addressed(alter.name(), alter.logId()), alter.settings());
+            case Command.Alter alter -> configure(existing(alter.name()), alter.settings());
             case Command.Configure change ->
-                configure(
-                        change.create() ? created(change.name()) : addressed(change.name(), change.logId()),
-                        change.changes());
-            case Command.Seal seal -> addressed(seal.name(), seal.logId()).sealed = true;
-            case Command.Trim trim -> trim(addressed(trim.name(), trim.logId()), trim.beforeOffset());
-            case Command.Delete delete -> delete(addressed(delete.name(), delete.logId()));
-            case Command.Fence fence -> fence(addressed(fence.name(), fence.logId()), fence.epoch());
+                configure(change.create() ? created(change.name()) : existing(change.name()), change.changes());
+            case Command.Seal seal -> existing(seal.name()).sealed = true;
+            case Command.Trim trim -> trim(existing(trim.name()), trim.beforeOffset());
+            case Command.Delete delete -> delete(existing(delete.name()));
+            case Command.Fence fence -> fence(existing(fence.name()), fence.epoch());
             case Command.CreateSeries create -> addPartitions(create.name(), 0, create.count(), create.settings());
             case Command.GrowSeries(long _, LogSeries series, int count) ->
                 addPartitions(
@@ -170,27 +302,24 @@ public final class Model {
             case Command.ConfigureSeries change ->
                 partitions(change.series()).forEach(log -> configure(log, change.changes()));
             case Command.DeleteSeries delete -> partitions(delete.series()).forEach(this::delete);
-            case Command.Append append -> append(append.items(), (Result.Appends) result, append.allOrNone(), null);
-            case Command.Transaction atomic -> append(atomic.items(), (Result.Appends) result, true, atomic);
             case Command.UseQueues use -> queues.apply(use, (Result.Queues) result);
-            case Command.CommitCursor commit ->
-                move(new Command.CursorMove(
-                        addressed(commit.name(), commit.logId()).id,
-                        commit.cursor(),
-                        Command.ANY_OFFSET,
-                        commit.offset(),
-                        0));
-            case Command.Lease lease -> {
-                log(lease.logId()).cursors.putIfAbsent(lease.cursor(), ((Result.Leased) result).offset());
-                mark(lease.logId(), Feature.LEASE);
-            }
+            case Command.CommitCursor commit -> cursors.move(moveOf(commit, existing(commit.name())));
+            case Command.Lease lease -> cursors.lease(lease, (Result.Leased) result);
             case Command.SkipOffsets skip -> {
+                log(skip.logId()).moveEnd(skip.toOffset());
                 log(skip.logId()).writerEpoch = skip.newEpoch();
                 mark(skip.logId(), Feature.IMPORT);
             }
+            case Command.InitTransactions init -> transactions.init(init, ((Result.Initialized) result).producer());
             case Command.JoinTransaction join -> transactions.join(join);
-            case Command.OpenProducer open -> mark(open.logId(), Feature.NAMED_PRODUCER);
-            case Command.ForgetProducers forget -> forget.logIds().forEach(id -> mark(id, Feature.IDLE_PRODUCER));
+            case Command.PinTransaction _ -> pinnedIndex = index;
+            case Command.EndTransaction end -> transactions.end(end, result);
+            case Command.ExpireTransactions expire -> transactions.expire(expire);
+            case Command.OpenProducer open -> log(open.logId()).producers.open(open, (Result.Opened) result);
+            case Command.ForgetProducers forget ->
+                logs().stream()
+                        .filter(log -> forget.logIds().contains(log.id))
+                        .forEach(log -> log.producers.forget(forget));
             case Command.Archive archive ->
                 archive.extents().forEach(extent -> {
                     mark(extent.logId(), Feature.ARCHIVE);
@@ -199,6 +328,7 @@ public final class Model {
                 });
             case Command.Upgrade upgrade -> {
                 upgradedMs = nowMs;
+                upgradedIndex = index;
                 markAll(Feature.UPGRADE, "The state switches to version " + upgrade.version() + ".");
             }
             case Command.ChangeAccess change -> {
@@ -208,16 +338,12 @@ public final class Model {
                 access.put(index, next);
             }
             case Command.Rewind _ -> markAll(Feature.REWIND, "The leader sets the time of the logs back.");
-            // ModelTransactions judges these.
-            case Command.InitTransactions _, Command.EndTransaction _, Command.ExpireTransactions _ -> {}
+            // These have been judged together with their refusals.
+            case Command.Append _, Command.Transaction _, Command.ResolveProducer _ -> {}
             // RemovalRules judges these.
             case Command.Expire _, Command.Retain _, Command.Compact _ -> {}
             // These must not change any record.
-            case Command.PinTransaction _,
-                    Command.ResolveProducer _,
-                    Command.SweepPacks _,
-                    Command.AdoptPacks _,
-                    Command.ChangePages _ -> {}
+            case Command.SweepPacks _, Command.AdoptPacks _, Command.ChangePages _ -> {}
             case Command.ForgetDeletedLogs _ -> logs.values().forEach(log -> log.hidden = false);
         }
     }
@@ -228,20 +354,16 @@ public final class Model {
                 find(name).isEmpty() && !logs.containsKey(info.id()),
                 "a new log has a free name and a new id",
                 () -> name);
-        return logs.computeIfAbsent(info.id(), _ -> new ModelLog(info, index, coverage));
+        return logs.computeIfAbsent(info.id(), _ -> new ModelLog(this, info, coverage));
     }
 
-    private ModelLog addressed(String name, long id) {
-        return find(name)
-                .filter(log -> id == Command.ANY_LOG || log.id == id)
-                .orElseThrow(() -> new BrokenRule("a late request spares a new log of the same name", name));
+    private ModelLog existing(String name) {
+        return find(name).orElseThrow();
     }
 
     private List<ModelLog> partitions(LogSeries series) {
         return IntStream.range(0, Math.max(1, series.count()))
-                .mapToObj(number -> addressed(
-                        series.count() == 0 ? series.name() : series.name() + "/" + number,
-                        number == 0 ? series.firstLogId() : Command.ANY_LOG))
+                .mapToObj(number -> existing(series.count() == 0 ? series.name() : series.name() + "/" + number))
                 .toList();
     }
 
@@ -289,8 +411,7 @@ public final class Model {
         check(replica.describe(log.name).isEmpty(), "a deleted log is gone", () -> log.name);
     }
 
-    private void fence(ModelLog log, long epoch) {
-        check(epoch >= log.writerEpoch, "an older writer is fenced", () -> log.name + " has accepted epoch " + epoch);
+    void fence(ModelLog log, long epoch) {
         if (log.writerEpoch == Command.NO_EPOCH && epoch != Command.NO_EPOCH) {
             transactions.fence(log);
             log.mark(Feature.WRITER_EPOCH);
@@ -298,114 +419,15 @@ public final class Model {
         log.writerEpoch = epoch;
     }
 
-    /** The transaction is null for a plain append. */
-    private void append(
-            List<Command.AppendItem> items, Result.Appends result, boolean atomic, Command.Transaction transaction)
-            throws IOException {
-        List<Settlement> settlements = transaction == null ? List.of() : transaction.settlements();
-        boolean letters = settlements.stream().anyMatch(each -> each.outcome() == Settlement.Outcome.DEAD_LETTER);
-        List<WrittenRecord> records = new ArrayList<>();
-        for (Command.AppendItem item : settlements.isEmpty() ? List.<Command.AppendItem>of() : items) {
-            records.addAll(payloads(item));
-        }
-        if (!settlements.isEmpty()
-                && result.outcomes().stream()
-                        .allMatch(outcome -> outcome instanceof Result.Appended batch && !batch.duplicate())) {
-            queues.settle(
-                    settlements, records, transaction.timestampMs()); // first, so that the checks of the results see it
-        }
-        int accepted = 0;
-        boolean retried = false;
-        boolean stored = false;
-        for (int slot = 0; slot < items.size(); slot++) {
-            Command.AppendItem item = items.get(slot);
-            if (result.outcomes().get(slot) instanceof Result.Appended batch) {
-                accepted++;
-                stored |= !batch.duplicate();
-                retried |= batch.duplicate() && item.keys().idempotency() == null;
-                if (!batch.duplicate() && logs.containsKey(item.logId())) { // the log of idempotency keys is internal
-                    append(log(item.logId()), item, batch, letters);
-                }
-            }
-        }
-        check(!atomic || !stored || accepted == items.size(), "an atomic append is whole", result::toString);
-        if (transaction != null && accepted == items.size() && !retried) {
-            transaction.moves().forEach(this::move);
-        }
-    }
-
-    private static List<WrittenRecord> payloads(Command.AppendItem item) throws IOException {
-        return WrittenRecord.decode(
-                BatchCompression.expand(item.bytes().duplicate(), item.crc32c()).records());
-    }
-
-    /** Dead letters are copies, about which the writers of the originals were promised nothing. */
-    private void append(ModelLog log, Command.AppendItem item, Result.Appended batch, boolean letters)
-            throws IOException {
-        check(log.exists() && !log.sealed, "a sealed or deleted log accepts nothing", () -> log.name);
-        check(batch.firstOffset() >= log.end, "an offset is used once", () -> log.name + " " + batch);
-        check(
-                item.expectedOffset() < 0 || item.expectedOffset() == batch.firstOffset(),
-                "an expected offset holds",
-                () -> log.name + " " + batch);
-        check(
-                batch.timestampMs() >= log.activeMs - clockSlackMs,
-                "timestamps never decrease",
-                () -> log.name + " " + batch);
-        List<WrittenRecord> payloads = payloads(item);
-        for (int i = 0; i < payloads.size(); i++) {
-            var record =
-                    new ModelRecord(log, i, payloads.get(i), batch, item.bytes().remaining(), index);
-            if (!letters) {
-                promises.appending(record);
-            }
-            log.records.put(record.offset, record);
-            if (item.transactional()) {
-                transactions.add(item.producerId(), record);
-            }
-        }
-        log.end = batch.nextOffset();
-        log.activeMs = batch.timestampMs();
-        fence(log, item.writerEpoch());
-        Map.of(
-                        Feature.EXPECTED_OFFSET,
-                        item.expectedOffset() >= 0,
-                        Feature.KEY_CONDITION,
-                        item.keys().condition() != null,
-                        Feature.IDEMPOTENCY_KEY,
-                        item.keys().idempotency() != null,
-                        Feature.COMPRESSION,
-                        log.setting(Setting.COMPRESSION) != 0,
-                        Feature.TIME_TO_LIVE,
-                        payloads.stream().anyMatch(WrittenRecord::expires))
-                .forEach((feature, used) -> {
-                    if (used) {
-                        log.mark(feature);
-                    }
-                });
-    }
-
-    private void move(Command.CursorMove move) {
-        ModelLog log = log(move.logId());
-        check(
-                move.expectedOffset() == Command.ANY_OFFSET
-                        || move.expectedOffset() == log.cursors.getOrDefault(move.cursor(), 0L),
-                "a cursor moves by compare-and-set",
-                () -> move + " at " + log.cursors);
-        queues.moved(move);
-        log.cursors.compute(move.cursor(), (_, _) -> move.offset() == Command.NO_CURSOR ? null : move.offset());
-        log.mark(Feature.CURSOR);
-    }
-
     /** The command is null if it was rejected. */
     private void compare(ModelLog log, Command command) {
         LogStateMachine.Span span = replica.span(log.id, 0, 0)
                 .orElseThrow(() -> new BrokenRule("a log stays until it is deleted", log.name));
+        check(span.log().startOffset() >= log.start, "offsets never go back", () -> log.name);
         check(
-                span.log().startOffset() >= log.start && span.log().endOffset() >= log.end,
-                "offsets never go back",
-                () -> log.name);
-        log.end = span.log().endOffset();
+                span.log().endOffset() == log.end,
+                "only its commands move the end of a log",
+                () -> span.log() + ", expected " + log.end);
         log.archivedEnd = archive().extents(log.id).endOffset();
         removals.judge(log, command, span.log(), span.compaction().removed());
         long stable = log.stableOffset();
@@ -433,8 +455,8 @@ public final class Model {
         }
     }
 
-    /** Returns whether some clock of the cluster may have reached a time when the current entry was written. */
-    boolean mayHaveReached(long timeMs) {
-        return nowMs + clockSlackMs >= timeMs;
+    /** Returns whether the cluster's clock may have reached a time that was fixed by the entry with an index. */
+    boolean mayHaveReached(long timeMs, long sinceIndex) {
+        return nowMs + clocks.slackSince(sinceIndex) >= timeMs;
     }
 }

@@ -7,9 +7,11 @@ import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /** A log with all the records that it ever had. */
@@ -19,6 +21,7 @@ public final class ModelLog {
     public final long createdIndex;
     public final NavigableMap<Long, ModelRecord> records = new TreeMap<>();
     public final Map<String, Long> cursors = new TreeMap<>();
+    public final ModelProducers producers;
     public long deletedIndex = ModelRecord.NEVER;
     public long start;
     public long end;
@@ -35,21 +38,49 @@ public final class ModelLog {
 
     final Map<Setting, Long> settings = new EnumMap<>(Setting.class);
     long activeMs;
+    long activeIndex;
+
+    /** The offsets of the records of open transactions. */
+    final NavigableSet<Long> undecided = new TreeSet<>();
+
+    /** Whether a commit has shown records, and the end has not moved since. */
+    boolean endWasHidden;
+
     long archivedEnd;
     private final Set<Feature> features = EnumSet.noneOf(Feature.class);
     private final Coverage coverage;
 
-    ModelLog(LogInfo created, long index, Coverage coverage) {
+    ModelLog(Model model, LogInfo created, Coverage coverage) {
         this.id = created.id();
         this.name = created.name();
         this.activeMs = created.createdMs();
-        this.createdIndex = index;
+        this.createdIndex = model.index();
+        this.activeIndex = model.index();
+        this.producers = new ModelProducers(model, this);
         this.coverage = coverage;
     }
 
     public void mark(Feature feature) {
         if (features.add(feature)) {
             coverage.meet(feature, features);
+        }
+    }
+
+    void markIf(boolean used, Feature feature) {
+        if (used) {
+            mark(feature);
+        }
+    }
+
+    void moveEnd(long offset) {
+        endWasHidden &= offset == end;
+        end = offset;
+    }
+
+    /** Uses up an offset, so that nobody who has seen the end during a transaction can expect it. */
+    void leaveHiddenEnd() {
+        if (endWasHidden && !sealed && stableOffset() == end) {
+            moveEnd(end + 1);
         }
     }
 
@@ -71,6 +102,10 @@ public final class ModelLog {
         return setting(setting) == 0 ? Duration.ofDays(1).toMillis() : setting(setting);
     }
 
+    public boolean hasQuota() {
+        return setting(Setting.MAX_APPENDS_PER_SECOND) > 0 || setting(Setting.MAX_BYTES_PER_SECOND) > 0;
+    }
+
     public boolean isCompacted() {
         return setting(Setting.COMPACT_BY_KEY) != 0;
     }
@@ -79,14 +114,15 @@ public final class ModelLog {
         return records.tailMap(start).values().stream().filter(ModelRecord::isLive);
     }
 
+    /** Returns the stored length of the batches that have live records. */
+    public long liveBytes() {
+        Map<Long, Integer> batches = new TreeMap<>();
+        live().forEach(record -> batches.put(record.batchOffset, record.batchBytes));
+        return batches.values().stream().mapToLong(bytes -> bytes).sum();
+    }
+
     public long stableOffset() {
-        return Math.max(
-                start,
-                records.values().stream()
-                        .filter(record -> record.open)
-                        .mapToLong(record -> record.offset)
-                        .findFirst()
-                        .orElse(end));
+        return Math.max(start, undecided.isEmpty() ? end : undecided.first());
     }
 
     /** Returns the newest record of a key that had become visible at an index, even if it had been removed again. */

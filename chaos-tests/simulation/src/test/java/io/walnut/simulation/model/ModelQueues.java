@@ -7,6 +7,7 @@ import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.command.Settlement;
@@ -17,12 +18,16 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 /** What the manual promises about queues. It keeps every job for ever, one by one, where the state has ranges and forgets. */
 public final class ModelQueues {
+    private static final long LONGEST_BACKOFF_MS = 15 * 60_000;
+
     private final Model model;
     private final Map<Key, Queue> queues = new LinkedHashMap<>();
 
@@ -36,6 +41,12 @@ public final class ModelQueues {
         long start;
 
         long renewedTerm;
+        long configuredMs;
+
+        /** A take that was planned before the settings changed may still have the old delay. */
+        long shortestDelayMs(long nowMs) {
+            return nowMs - configuredMs < 2000 ? 0 : settings.delayMs();
+        }
     }
 
     private static final class Job {
@@ -48,6 +59,9 @@ public final class ModelQueues {
         boolean excused;
 
         long dueMs;
+        long dueIndex;
+        long requestId;
+        String error = "";
         long lockTerm;
         long endedIndex = ModelRecord.NEVER;
 
@@ -76,6 +90,39 @@ public final class ModelQueues {
                 .orElseThrow(() -> new BrokenRule("a queue stays until it is deleted", name));
     }
 
+    public QueueSettings settings(ModelLog log, String name) {
+        return queues.get(new Key(log.id, name)).settings;
+    }
+
+    public boolean mayHaveLocks(ModelLog log, String name) {
+        Queue queue = queues.get(new Key(log.id, name));
+        return queue != null
+                && queue.jobs.values().stream()
+                        .anyMatch(job ->
+                                job.locked && job.endedIndex == ModelRecord.NEVER && !isSurelyDue(job, model.nowMs));
+    }
+
+    /** Returns the jobs that a take must be able to get at a time. */
+    public List<ModelRecord> ready(ModelLog log, String name, long timeMs) {
+        long delayMs = settings(log, name).delayMs();
+        return ready(
+                new Key(log.id, name),
+                timeMs,
+                record -> delayMs == 0
+                        || record.appendedMs + delayMs + model.clocks.slackSince(record.appendedIndex) < timeMs);
+    }
+
+    private List<ModelRecord> ready(Key key, long timeMs, Predicate<ModelRecord> isOldEnough) {
+        return unfinished(key)
+                .filter(record -> {
+                    Job job = queues.get(key).jobs.get(record.offset);
+                    return job == null
+                            ? record.offset < record.log.stableOffset() && isOldEnough.test(record)
+                            : !isSpent(key, job) && isSurelyDue(job, timeMs);
+                })
+                .toList();
+    }
+
     /** Returns whether the current entry has finished a job. */
     public boolean hasJustEnded(long logId, String name, long offset) {
         return job(new Key(logId, name), offset).endedIndex == model.index();
@@ -88,18 +135,88 @@ public final class ModelQueues {
     void apply(Command.UseQueues command, Result.Queues result) {
         for (int i = 0; i < command.requests().size(); i++) {
             Result.QueueOutcome outcome = result.outcomes().get(i);
+            QueueRequest request = command.requests().get(i);
+            grounds(request, command.timestampMs())
+                    .and(model.ofOlderState())
+                    .judge(model.noteRefusal(outcome.rejection()), request);
             if (outcome.rejection() == null) {
-                switch (command.requests().get(i)) {
+                switch (request) {
                     case QueueRequest.Configure configure -> configure(configure);
-                    case QueueRequest.Reset reset -> reset(reset, command.timestampMs());
-                    case QueueRequest.Take take ->
-                        outcome.taken().forEach(range -> take(take, range, command.timestampMs()));
+                    case QueueRequest.Reset reset -> reset(reset);
+                    case QueueRequest.Take take -> take(take, outcome.taken(), command.timestampMs());
                     case QueueRequest.Settle settle -> settle(settle.settlements(), List.of(), command.timestampMs());
                     case QueueRequest.RenewLocks renew ->
                         renew(new Key(renew.logId(), renew.queue()), command.timestampMs());
                 }
             }
         }
+    }
+
+    private Grounds grounds(QueueRequest request, long timeMs) {
+        return switch (request) {
+            case QueueRequest.Configure configure ->
+                model.cursors
+                        .unleased(configure.logId(), configure.queue(), timeMs)
+                        .must(!model.log(configure.logId()).exists(), Reason.LOG_NOT_FOUND);
+            case QueueRequest.Reset reset ->
+                exists(reset.logId(), reset.queue())
+                        .and(unlocked(reset.logId(), reset.queue(), timeMs))
+                        .may(reset.nextOffset() > model.log(reset.logId()).stableOffset(), Reason.OFFSET_BEYOND_END);
+            case QueueRequest.Take take -> exists(take.logId(), take.queue());
+            case QueueRequest.RenewLocks renew -> exists(renew.logId(), renew.queue());
+            case QueueRequest.Settle settle -> grounds(settle.settlements(), false, timeMs);
+        };
+    }
+
+    private Grounds exists(long logId, String name) {
+        return new Grounds()
+                .must(!model.log(logId).exists(), Reason.LOG_NOT_FOUND)
+                .must(!queues.containsKey(new Key(logId, name)), Reason.QUEUE_NOT_FOUND);
+    }
+
+    /** Returns the grounds for refusing to move or remove a queue. */
+    Grounds unlocked(long logId, String name, long timeMs) {
+        var key = new Key(logId, name);
+        var grounds = new Grounds();
+        if (queues.containsKey(key)) {
+            queues.get(key).jobs.forEach((offset, job) -> {
+                boolean locked = job.locked && job.endedIndex == ModelRecord.NEVER;
+                grounds.must(locked && isLive(key, offset) && !isDue(job, timeMs), Reason.QUEUE_CONFLICT)
+                        .may(locked && !isSurelyDue(job, timeMs), Reason.QUEUE_CONFLICT);
+            });
+        }
+        return grounds;
+    }
+
+    Grounds grounds(List<Settlement> settlements, boolean withRecords, long timeMs) {
+        var grounds = new Grounds();
+        for (Settlement settlement : settlements) {
+            var key = new Key(settlement.logId(), settlement.queue());
+            grounds.and(exists(key.logId, key.name));
+            for (long offset = settlement.from(); offset < settlement.to() && queues.containsKey(key); offset++) {
+                Job job = queues.get(key).jobs.get(offset);
+                boolean dead = settlement.outcome() == Settlement.Outcome.DEAD_LETTER;
+                boolean valid = job != null
+                        && job.endedIndex == ModelRecord.NEVER
+                        && job.receipt == settlement.receipt()
+                        && (job.locked || dead);
+                grounds.must(isLive(key, offset) ? !valid : withRecords, Reason.LOCK_LOST)
+                        .may(
+                                !isLive(key, offset) || (valid && dead && !isSurelyDead(key, job, timeMs)),
+                                Reason.LOCK_LOST);
+            }
+        }
+        return grounds;
+    }
+
+    private boolean isSpent(Key key, Job job) {
+        return job.rejected
+                || job.attempts - (job.excused ? 1 : 0)
+                        >= queues.get(key).settings.maxAttempts();
+    }
+
+    private boolean isSurelyDead(Key key, Job job, long timeMs) {
+        return isSpent(key, job) && isSurelyDue(job, timeMs);
     }
 
     private void renew(Key key, long timeMs) {
@@ -126,6 +243,7 @@ public final class ModelQueues {
 
     private void configure(QueueRequest.Configure configure) {
         ModelLog log = model.log(configure.logId());
+        model.cursors.becameQueue(log.id, configure.queue());
         queues.computeIfAbsent(new Key(log.id, configure.queue()), _ -> {
                             var queue = new Queue();
                             queue.start = Math.min(
@@ -135,11 +253,11 @@ public final class ModelQueues {
                         })
                         .settings =
                 configure.settings();
+        queues.get(new Key(log.id, configure.queue())).configuredMs = model.nowMs;
     }
 
-    private void reset(QueueRequest.Reset reset, long timeMs) {
+    private void reset(QueueRequest.Reset reset) {
         var key = new Key(reset.logId(), reset.queue());
-        requireUnlocked(key, timeMs);
         Queue queue = queues.get(key);
         queue.start = Math.min(reset.nextOffset(), model.log(reset.logId()).stableOffset());
         queue.jobs.clear();
@@ -149,23 +267,9 @@ public final class ModelQueues {
         }
     }
 
-    /** Judges a command that has set or removed a cursor. */
+    /** For a command that has set or removed a cursor. */
     void moved(Command.CursorMove move) {
-        var key = new Key(move.logId(), move.cursor());
-        if (queues.containsKey(key)) {
-            check(move.offset() == Command.NO_CURSOR, "only its jobs move a queue", move::toString);
-            requireUnlocked(key, model.nowMs);
-            queues.remove(key);
-        }
-    }
-
-    private void requireUnlocked(Key key, long timeMs) {
-        queues.get(key)
-                .jobs
-                .forEach((offset, job) -> check(
-                        !job.locked || isDue(job, timeMs) || !isLive(key, offset),
-                        "a lock holds",
-                        () -> key + " " + offset + " " + job));
+        queues.remove(new Key(move.logId(), move.cursor()));
     }
 
     private boolean isLive(Key key, long offset) {
@@ -174,7 +278,45 @@ public final class ModelQueues {
     }
 
     private boolean isDue(Job job, long timeMs) {
-        return job.dueMs <= timeMs + model.clockSlackMs;
+        return job.dueMs <= timeMs + model.clocks.slackSince(job.dueIndex);
+    }
+
+    private boolean isSurelyDue(Job job, long timeMs) {
+        return job.dueMs <= timeMs - model.clocks.slackSince(job.dueIndex);
+    }
+
+    private void take(QueueRequest.Take take, List<JobRange> taken, long timeMs) {
+        var key = new Key(take.logId(), take.queue());
+        Queue queue = queues.get(key);
+        boolean repeats = take.requestId() != 0
+                && queue.jobs.values().stream().anyMatch(job -> job.requestId == take.requestId());
+        List<ModelRecord> ready = ready(key, timeMs, record -> record.offset < take.belowOffset());
+        long count = taken.stream().mapToLong(JobRange::size).sum();
+        boolean anyLastAttempt = ready.stream()
+                .map(record -> queue.jobs.getOrDefault(record.offset, new Job()))
+                .anyMatch(job -> job.attempts + 1 >= queue.settings.maxAttempts());
+        boolean tookLastAttempt = taken.stream().anyMatch(range -> range.attempts() >= queue.settings.maxAttempts());
+        check(
+                repeats
+                        || (count <= take.count()
+                                && count
+                                        >= Math.min(
+                                                ready.size(),
+                                                anyLastAttempt || tookLastAttempt
+                                                        ? Math.min(1, take.count())
+                                                        : take.count())),
+                "a take gets the jobs that are ready",
+                () -> take + " gets " + taken + " of " + ready);
+        taken.forEach(range -> take(take, range, timeMs));
+    }
+
+    private Stream<ModelRecord> unfinished(Key key) {
+        Queue queue = queues.get(key);
+        return model.log(key.logId)
+                .live()
+                .filter(record -> queue.jobs.containsKey(record.offset)
+                        ? queue.jobs.get(record.offset).endedIndex == ModelRecord.NEVER
+                        : record.offset >= queue.start);
     }
 
     private void take(QueueRequest.Take take, JobRange range, long timeMs) {
@@ -190,11 +332,23 @@ public final class ModelQueues {
                             && (offset >= queue.start || queue.jobs.containsKey(offset)),
                     "a job is a readable record",
                     () -> name);
+            ModelRecord record = log.records.get(offset);
+            check(
+                    queue.jobs.containsKey(offset)
+                            || model.mayHaveReached(
+                                    record.appendedMs + queue.shortestDelayMs(model.nowMs), record.appendedIndex),
+                    "a delay holds",
+                    () -> name);
             Job job = job(key, offset);
             Supplier<String> found = () -> name + " " + job + ", taken as " + range;
             check(job.endedIndex == ModelRecord.NEVER && !job.rejected, "a job ends once", found);
             if (!job.locked || job.receipt != range.receipt()) {
                 check(isDue(job, timeMs), job.locked ? "a lock holds" : "a delay holds", found);
+                check(
+                        range.error().equals(job.locked && !job.excused ? JobRange.LOCK_EXPIRED : job.error),
+                        "a job has the error of its last attempt",
+                        found);
+                job.error = range.error();
                 if (job.locked) {
                     expire(key, job, found);
                 }
@@ -216,7 +370,9 @@ public final class ModelQueues {
             job.excused = false;
             job.lockTerm = model.term();
             job.receipt = range.receipt();
+            job.requestId = take.requestId();
             job.dueMs = timeMs + take.lockMs();
+            job.dueIndex = model.index();
         }
     }
 
@@ -244,8 +400,9 @@ public final class ModelQueues {
             check(
                     values.size() == letters.size()
                             ? IntStream.range(0, values.size())
-                                    .allMatch(i ->
-                                            "".equals(values.get(i)) || Objects.equals(values.get(i), letters.get(i)))
+                                    .allMatch(i -> ("".equals(values.get(i))
+                                                    && (letters.get(i) == null || model.version() < 5))
+                                            || Objects.equals(values.get(i), letters.get(i)))
                             : values.isEmpty()
                                     && queues.get(new Key(first.logId(), first.queue()))
                                             .settings
@@ -271,6 +428,7 @@ public final class ModelQueues {
         }
         job.excused = false;
         job.lockTerm = model.term();
+        job.dueIndex = model.index();
         boolean spent = job.rejected || job.attempts >= settings.maxAttempts();
         check(
                 !dead || (spent && (!job.locked || isDue(job, timeMs))),
@@ -285,7 +443,8 @@ public final class ModelQueues {
                 yield false;
             }
             case RELEASE -> {
-                job.dueMs = spent ? 0 : timeMs + (given < 0 ? settings.backoffMs() : given);
+                job.dueMs = spent ? 0 : timeMs + (given < 0 ? backoffMs(settings, job.attempts) : given);
+                job.error = settlement.error();
                 yield spent && settings.deadLetterLog().isEmpty();
             }
             case REJECT -> {
@@ -293,7 +452,7 @@ public final class ModelQueues {
                 yield settings.deadLetterLog().isEmpty();
             }
             case UNDO -> {
-                job.dueMs = 0;
+                job.dueMs = timeMs + Math.max(0, given);
                 yield --job.attempts >= settings.maxAttempts()
                         && settings.deadLetterLog().isEmpty();
             }
@@ -301,16 +460,43 @@ public final class ModelQueues {
         job.endedIndex = ends ? model.index() : ModelRecord.NEVER;
     }
 
+    private static long backoffMs(QueueSettings settings, int attempts) {
+        long delayMs = settings.backoffMs();
+        for (int attempt = 1; attempt < attempts && delayMs < LONGEST_BACKOFF_MS; attempt++) {
+            delayMs = Math.min(2 * delayMs, LONGEST_BACKOFF_MS);
+        }
+        return delayMs;
+    }
+
+    /** Checks the description of a queue at a time. */
+    public void compare(ModelLog log, String name, QueueInfo found, long timeMs) {
+        var key = new Key(log.id, name);
+        Queue queue = queues.get(key);
+        List<Job> delivered = unfinished(key)
+                .map(record -> queue.jobs.get(record.offset))
+                .filter(Objects::nonNull)
+                .toList();
+        boolean exact = delivered.stream().allMatch(job -> isDue(job, timeMs) == isSurelyDue(job, timeMs));
+        long locked = delivered.stream()
+                .filter(job -> job.locked && !isDue(job, timeMs))
+                .count();
+        long dead = delivered.stream()
+                .filter(job -> isSpent(key, job) && (!job.locked || isDue(job, timeMs)))
+                .count();
+        check(
+                found.settings().equals(queue.settings)
+                        && found.fresh() == unfinished(key).count() - delivered.size()
+                        && (!exact || (found.locked() == locked && found.dead() == dead)),
+                "a queue counts its jobs",
+                () -> key + " " + found + ", expected " + delivered + " at " + timeMs);
+    }
+
     /** After each entry, every queue has exactly the jobs that have not ended, and its cursor has passed none of them. */
     void compare() {
         queues.keySet().removeIf(key -> !model.log(key.logId).exists());
         queues.forEach((key, queue) -> {
             ModelLog log = model.log(key.logId);
-            List<ModelRecord> unfinished = log.live()
-                    .filter(record -> queue.jobs.containsKey(record.offset)
-                            ? queue.jobs.get(record.offset).endedIndex == ModelRecord.NEVER
-                            : record.offset >= queue.start)
-                    .toList();
+            List<ModelRecord> unfinished = unfinished(key).toList();
             QueueInfo info = info(log, key.name, model.nowMs);
             long cursor = model.replica.cursors(log.name).get(key.name).offset();
             check(
@@ -319,6 +505,7 @@ public final class ModelQueues {
                             && (unfinished.isEmpty() || cursor <= unfinished.getFirst().offset),
                     "no job is lost",
                     () -> key + " " + info + ", expected " + unfinished);
+            compare(log, key.name, info, model.nowMs);
             log.cursors.put(key.name, cursor);
         });
     }

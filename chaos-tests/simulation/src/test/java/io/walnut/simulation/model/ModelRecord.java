@@ -52,6 +52,10 @@ public final class ModelRecord {
         return removal == null;
     }
 
+    public boolean isArchived() {
+        return offset < log.archivedEnd;
+    }
+
     public boolean isReadableAt(long index) {
         return visibleIndex <= index && index < removedIndex;
     }

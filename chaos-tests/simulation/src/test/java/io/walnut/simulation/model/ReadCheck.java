@@ -5,6 +5,7 @@ import static io.walnut.node.simulation.BrokenRule.check;
 import io.walnut.node.service.ServiceException;
 import java.util.SortedMap;
 import java.util.function.BiPredicate;
+import java.util.function.Predicate;
 import java.util.stream.LongStream;
 
 /**
@@ -21,6 +22,12 @@ public record ReadCheck(Model model, long entitled) {
 
     /** Checks that these are the records from one offset up to, but not including, another. */
     public void page(ModelLog log, long from, long to, SortedMap<Long, WrittenRecord> found) {
+        page(log, from, to, found, _ -> true);
+    }
+
+    /** For a reader that wants only the records that match a filter. */
+    public void page(
+            ModelLog log, long from, long to, SortedMap<Long, WrittenRecord> found, Predicate<WrittenRecord> filter) {
         found.forEach((offset, payload) -> {
             ModelRecord record = log.records.get(offset);
             check(
@@ -28,18 +35,28 @@ public record ReadCheck(Model model, long entitled) {
                     "records are unaltered",
                     () -> "found " + payload + " at " + offset + ", expected " + record);
             check(
-                    record.visibleIndex <= model.index() && record.removedIndex > entitled,
+                    record.visibleIndex <= model.index() && record.removedIndex > entitled && filter.test(payload),
                     "a reader gets only visible records",
                     record::toString);
         });
         for (ModelRecord record : log.records.subMap(from, Math.max(from, to)).values()) {
             check(
                     found.containsKey(record.offset)
+                            || !filter.test(record.payload)
                             || record.removal == ModelRecord.Removal.ABORTED
                             || record.removal == ModelRecord.Removal.COMPACTED,
                     "a reader skips only gaps",
                     record::toString);
         }
+    }
+
+    public void timestamp(ModelLog log, long offset, long timestampMs) {
+        ModelRecord record = log.records.get(offset);
+        check(
+                record != null
+                        && Math.abs(record.appendedMs - timestampMs) <= model.clocks.slackSince(record.appendedIndex),
+                "records are unaltered",
+                () -> "found the timestamp " + timestampMs + " for " + record);
     }
 
     /** Checks that a read may end at an offset. */

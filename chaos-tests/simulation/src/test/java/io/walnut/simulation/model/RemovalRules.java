@@ -7,6 +7,7 @@ import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -49,7 +50,10 @@ record RemovalRules(Model model) {
         long idleMs = log.setting(Setting.IDLE_SEAL_MS);
         check(
                 now.sealed() == log.sealed
-                        || (now.sealed() && retention && idleMs > 0 && model.mayHaveReached(log.activeMs + idleMs)),
+                        || (now.sealed()
+                                && retention
+                                && idleMs > 0
+                                && model.mayHaveReached(log.activeMs + idleMs, log.activeIndex)),
                 "only an idle log seals itself",
                 () -> log.name);
         log.start = now.startOffset();
@@ -68,11 +72,12 @@ record RemovalRules(Model model) {
                 .toList();
         Map<Long, Integer> batches = new HashMap<>();
         log.records.subMap(record.offset, stable).values().stream()
-                .filter(other -> other.isLive() || other.compactedMs + model.clockSlackMs >= decidedMs)
+                .filter(other ->
+                        other.isLive() || other.compactedMs + model.clocks.slackSince(other.removedIndex) >= decidedMs)
                 .forEach(other -> batches.put(other.batchOffset, other.batchBytes));
         boolean countsOffsets = log.isCompacted() || model.version() < StateVersion.INDEX_FILES;
         long ageMs = log.setting(Setting.MAX_AGE_MS);
-        return (ageMs > 0 && model.mayHaveReached(record.appendedMs + ageMs))
+        return (ageMs > 0 && model.mayHaveReached(record.appendedMs + ageMs, record.appendedIndex))
                 || exceeds(countsOffsets ? stable - record.offset : rest.size(), log.setting(Setting.MAX_RECORDS))
                 || (batches.size() > 1
                         && exceeds(
@@ -82,24 +87,50 @@ record RemovalRules(Model model) {
                                 log.setting(Setting.MAX_BYTES)));
     }
 
+    void requireApplied(ModelLog log, long timeMs) {
+        List<ModelRecord> live = log.live().toList();
+        long weekMs = Duration.ofDays(7).toMillis();
+        check(
+                !exceeds(log.liveBytes(), log.setting(Setting.MAX_BYTES))
+                        || live.getFirst().batchOffset == live.getLast().batchOffset,
+                "retention takes effect",
+                () -> log.name + " has " + log.liveBytes() + " bytes; the settings are " + log.settings);
+        check(
+                log.sealed || log.setting(Setting.IDLE_SEAL_MS) == 0 || log.activeMs > timeMs - weekMs,
+                "an idle log seals itself",
+                () -> log.name);
+        // Frequent compactions can double the time for which deletes are kept.
+        long lagMs = log.setting(Setting.MIN_COMPACTION_LAG_MS);
+        if (log.isCompacted() && lagMs + 2 * log.settingOrDay(Setting.KEEP_DELETES_MS) < weekMs / 2) {
+            for (ModelRecord record : live) {
+                check(
+                        record.appendedMs > timeMs - weekMs
+                                || (record.payload.value() != null && !record.payload.expires()),
+                        "deletes and expired records go in the end",
+                        record::toString);
+            }
+        }
+    }
+
     private static boolean exceeds(long value, long limit) {
         return limit > 0 && value > limit;
     }
 
     private boolean mayCompact(ModelRecord record, Command.Compact compact) {
         ModelLog log = record.log;
-        long beganMs = compact.compaction().timestampMs() - model.clockSlackMs;
+        long beganMs = compact.compaction().timestampMs() - model.clocks.slackSince(record.appendedIndex);
         // An older state cannot reject a command that was on its way when the lag was raised.
         boolean overtaken = compact.lagMs() == Command.Compact.ANY_LAG
                 && beganMs <= log.lagRaisedMs
                 && (model.version() < StateVersion.LAG_CHECKS || beganMs <= model.upgradedMs);
         long lagEndMs = record.appendedMs + (overtaken ? 0 : log.setting(Setting.MIN_COMPACTION_LAG_MS));
         return log.isCompacted()
-                && model.mayHaveReached(lagEndMs)
+                && model.mayHaveReached(lagEndMs, record.appendedIndex)
                 && (isSuperseded(record)
-                        || model.mayHaveReached(record.expiresMs())
+                        || model.mayHaveReached(record.expiresMs(), record.appendedIndex)
                         || (record.payload.value() == null
-                                && model.mayHaveReached(lagEndMs + log.settingOrDay(Setting.KEEP_DELETES_MS))));
+                                && model.mayHaveReached(
+                                        lagEndMs + log.settingOrDay(Setting.KEEP_DELETES_MS), record.appendedIndex)));
     }
 
     private boolean isSuperseded(ModelRecord record) {
@@ -126,7 +157,8 @@ record RemovalRules(Model model) {
                             "an older value never reappears",
                             () -> record + " no longer hides " + older);
                     check(
-                            model.mayHaveReached(older.inTablesUntilMs) || log.alteredIndex > older.removedIndex,
+                            model.mayHaveReached(older.inTablesUntilMs, older.appendedIndex)
+                                    || log.alteredIndex > older.removedIndex,
                             "a delete outlasts the readers of its value",
                             () -> record + " is gone, but a reader may have " + older);
                 }

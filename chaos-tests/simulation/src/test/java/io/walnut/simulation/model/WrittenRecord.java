@@ -64,6 +64,12 @@ public record WrittenRecord(String key, String value, long eventMs, long timeToL
                 : StandardCharsets.UTF_8.decode(bytes.duplicate()).toString();
     }
 
+    /** Returns whether the key, the value and some more bytes exceed a limit, of which 0 means none. */
+    public boolean exceeds(long limitBytes, int moreBytes) {
+        return limitBytes > 0
+                && (key == null ? 0 : key.length()) + (value == null ? 0 : value.length()) + moreBytes > limitBytes;
+    }
+
     public boolean expires() {
         return timeToLiveMs != BatchWriter.FOR_EVER;
     }

@@ -8,10 +8,13 @@ import io.walnut.node.service.ImportOperations;
 import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.LogLeader;
 import io.walnut.node.service.NewBatch;
+import io.walnut.node.service.ServiceException.Code;
 import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
@@ -23,32 +26,74 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
 import jdk.jfr.Event;
 
 /** Creates, changes and deletes logs, and upgrades the cluster. Many of its calls are pointless or refused. */
 public final class Administration implements Activity {
     private final Scene scene;
-    private final SimulatedClient admin;
+    final SimulatedClient admin;
 
     public Administration(Scene scene) {
+        this(scene, "The admin");
+    }
+
+    Administration(Scene scene, String name) {
         this.scene = scene;
-        this.admin = new SimulatedClient(scene, "The admin");
+        this.admin = new SimulatedClient(scene, name);
     }
 
     @Override
     public List<Event> events() {
         return List.of(
                 admin.event(4, random -> create(random, Scene.anyLog(random))),
-                admin.event(5, this::alter),
-                admin.event(2, this::trim),
+                admin.event(5, random -> alter(random, Scene.anyLog(random))),
+                admin.event(2, random -> trim(random, Scene.anyLog(random))),
                 admin.event(3, this::compact),
-                admin.event(1, this::replace),
-                admin.event(1, this::sealOrFence),
+                admin.event(1, random -> replace(random, Scene.anyLog(random))),
+                admin.event(1, random -> sealOrFence(random, Scene.anyLog(random))),
                 admin.event(1, this::changeTopic),
                 admin.event(2, this::moveCursor),
                 admin.event(1, this::importRecords),
                 admin.event(1, this::changeAccess),
                 admin.event(1, this::upgrade));
+    }
+
+    /** Returns a task that changes a log, mostly so that it keeps more records. */
+    SimulatedClient.Task change(String log) {
+        return random -> {
+            switch (random.nextInt(12)) {
+                case 0 -> replace(random, log);
+                case 1, 2 -> trim(random, log);
+                case 3 -> sealOrFence(random, log);
+                case 4 -> alter(random, log);
+                default -> relax(random, log);
+            }
+        };
+    }
+
+    private void relax(RandomGenerator random, String name) throws Exception {
+        Map<Setting, Long> changes = new EnumMap<>(Setting.class);
+        long longMs = Duration.ofDays(3).toMillis();
+        scene.model.find(name).ifPresent(log -> {
+            for (Setting limit :
+                    List.of(Setting.MAX_AGE_MS, Setting.MAX_BYTES, Setting.MAX_RECORDS, Setting.IDLE_SEAL_MS)) {
+                if (log.setting(limit) > 0) {
+                    changes.put(
+                            limit,
+                            random.nextBoolean() ? 0 : limit == Setting.MAX_AGE_MS ? longMs : log.setting(limit) + 100);
+                }
+            }
+            if (log.isCompacted()) {
+                Setting setting = Scene.pick(
+                        random,
+                        List.of(Setting.KEEP_DELETES_MS, Setting.MIN_COMPACTION_LAG_MS, Setting.COMPACT_BY_KEY));
+                changes.put(setting, setting == Setting.COMPACT_BY_KEY ? 0 : longMs);
+            }
+        });
+        if (!changes.isEmpty()) {
+            alter(admin.describe(name), changes);
+        }
     }
 
     /** Creates the logs with which a run begins. */
@@ -93,7 +138,12 @@ public final class Administration implements Activity {
         long requestId = random.nextLong();
         boolean topic = log.startsWith(Scene.TOPIC) && kind >= 0;
         admin.say("creates " + (topic ? "the topic " + Scene.TOPIC : log) + " with " + settings);
-        admin.call((node, call) -> {
+        Reasons reasons = scene.reasons()
+                .may(
+                        Code.LOG_EXISTS,
+                        () -> !scene.model.logsOf(topic ? Scene.TOPIC : log).isEmpty())
+                .may(Code.REFUSED, () -> log.startsWith(Scene.TOPIC));
+        admin.call(reasons, (node, call) -> {
             if (topic) {
                 node.service().topics().create(call, Scene.TOPIC, 2, settings, requestId);
                 return null;
@@ -102,31 +152,57 @@ public final class Administration implements Activity {
         });
     }
 
-    private void alter(RandomGenerator random) throws Exception {
-        LogInfo log = admin.describe(Scene.anyLog(random));
-        Map<Setting, Long> changes = settings(random, 1 + random.nextInt(2));
-        admin.say("alters " + log.name() + " to " + changes);
-        admin.call((node, call) -> node.service().logs().alter(call, log.name(), log.id(), changes));
+    private void alter(RandomGenerator random, String name) throws Exception {
+        alter(admin.describe(name), settings(random, 1 + random.nextInt(2)));
     }
 
-    private void trim(RandomGenerator random) throws Exception {
-        LogInfo log = admin.describe(Scene.anyLog(random));
+    private void alter(LogInfo log, Map<Setting, Long> changes) throws Exception {
+        admin.say("alters " + log.name() + " to " + changes);
+        admin.call(
+                scene.reasons().log(log),
+                (node, call) -> node.service().logs().alter(call, log.name(), log.id(), changes));
+    }
+
+    private void trim(RandomGenerator random, String name) throws Exception {
+        LogInfo log = admin.describe(name);
         long offset = scene.anyOffset(random, log.name());
         admin.say("trims " + log.name() + " before offset " + offset);
-        admin.call((node, call) -> node.service().logs().trim(call, log.name(), log.id(), offset));
+        admin.call(
+                scene.reasons().log(log).readable(name, offset),
+                (node, call) -> node.service().logs().trim(call, log.name(), log.id(), offset));
     }
 
     private void compact(RandomGenerator random) throws Exception {
         LogInfo log = admin.describe(Scene.anyLog(random));
         admin.say("compacts " + log.name());
-        admin.call((node, call) -> node.service().logs().compact(call, log.name(), log.id()));
+        ModelLog expected = scene.model.log(log.id());
+        long beganIndex = scene.model.index();
+        long oldMs = scene.scheduler.millis() - expected.setting(Setting.MIN_COMPACTION_LAG_MS);
+        Map<String, List<ModelRecord>> byKey = expected.live()
+                .takeWhile(record -> record.offset < expected.stableOffset()
+                        && record.appendedMs + scene.model.clocks.slackSince(record.appendedIndex) < oldMs)
+                .filter(record -> record.payload.key() != null)
+                .collect(Collectors.groupingBy(record -> record.payload.key(), TreeMap::new, Collectors.toList()));
+        admin.call(
+                scene.reasons()
+                        .log(log)
+                        .must(Code.INVALID_ARGUMENT, () -> !expected.isCompacted())
+                        .may(Code.UNAVAILABLE, () -> expected.alteredIndex > beganIndex),
+                (node, call) -> node.service().logs().compact(call, log.name(), log.id()));
+        if (expected.alteredIndex <= beganIndex && scene.model.clocks.slackSince(beganIndex) == 0) {
+            byKey.values()
+                    .forEach(records -> check(
+                            records.stream().filter(ModelRecord::isLive).count() <= 1,
+                            "compaction takes effect",
+                            records::toString));
+        }
     }
 
-    private void replace(RandomGenerator random) throws Exception {
-        LogInfo log = admin.describe(Scene.anyLog(random));
+    private void replace(RandomGenerator random, String name) throws Exception {
+        LogInfo log = admin.describe(name);
         boolean topic = log.name().equals(Scene.TOPIC + "/0");
         admin.say("deletes " + (topic ? "the topic " + Scene.TOPIC : log.name()));
-        admin.call((node, call) -> {
+        admin.call(scene.reasons().log(log).may(Code.REFUSED, () -> !topic && name.contains("/")), (node, call) -> {
             if (topic) {
                 node.service().topics().deletePartitions(call, Scene.TOPIC, log.id());
             } else {
@@ -137,13 +213,15 @@ public final class Administration implements Activity {
         create(random, log.name());
     }
 
-    private void sealOrFence(RandomGenerator random) throws Exception {
-        LogInfo log = admin.describe(Scene.anyLog(random));
+    private void sealOrFence(RandomGenerator random, String name) throws Exception {
+        LogInfo log = admin.describe(name);
         long epoch = random.nextLong(3);
         admin.say(epoch == 0 ? "seals " + log.name() : "fences " + log.name() + " with epoch " + epoch);
-        LogInfo after = admin.call((node, call) -> epoch == 0
-                ? node.service().logs().seal(call, log.name(), log.id())
-                : node.service().logs().fence(call, log.name(), log.id(), epoch));
+        LogInfo after = admin.call(
+                scene.reasons().log(log).may(Code.OVERLOADED, name, found -> found.stableOffset() < found.end),
+                (node, call) -> epoch == 0
+                        ? node.service().logs().seal(call, log.name(), log.id())
+                        : node.service().logs().fence(call, log.name(), log.id(), epoch));
         ModelLog expected = scene.model.log(log.id());
         check(
                 !expected.exists() || expected.stableOffset() >= after.endOffset(),
@@ -190,9 +268,12 @@ public final class Administration implements Activity {
                 remove
                         ? "removes a cursor of " + log.name()
                         : "moves a cursor of " + log.name() + " to " + update.offset());
-        admin.call((node, call) -> remove
-                ? node.service().cursors().remove(call, log.id(), update)
-                : node.service().cursors().commit(call, log.id(), update));
+        Reasons reasons = scene.reasons().log(log).readable(log.name(), remove ? 0 : update.offset());
+        admin.call(
+                reasons,
+                (node, call) -> remove
+                        ? node.service().cursors().remove(call, log.id(), update)
+                        : node.service().cursors().commit(call, log.id(), update));
     }
 
     /** Makes the calls of {@code restore-log}. */
@@ -203,7 +284,15 @@ public final class Administration implements Activity {
         long offset = log.endOffset() + random.nextInt(3);
         long end = offset + records.size() + random.nextInt(2);
         admin.say("imports " + records + " at offset " + offset + " of " + log.name());
-        admin.call(1, (node, call) -> {
+        ModelLog target = scene.model.log(log.id());
+        Reasons reasons = scene.reasons()
+                .log(log)
+                .may(Code.OVERLOADED, target::hasQuota)
+                .may(Code.REFUSED, () -> target.writerEpoch != 1)
+                .may(
+                        Code.UNAVAILABLE,
+                        () -> scene.model.hasRefused(Result.Reason.OFFSET_MISMATCH, target.createdIndex));
+        admin.call(1, reasons, (node, call) -> {
             ImportOperations imports = node.service().imports();
             imports.swapEpoch(call, imports.target(call, log.name(), log.id()), log.endOffset(), Command.NO_EPOCH, 1);
             imports.extend(

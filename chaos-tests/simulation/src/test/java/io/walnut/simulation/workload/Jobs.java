@@ -10,6 +10,8 @@ import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.OffsetSpec;
 import io.walnut.node.service.QueueOperations;
 import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -22,6 +24,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import jdk.jfr.Event;
@@ -58,22 +61,61 @@ public final class Jobs implements Activity {
         switch (random.nextInt(8)) {
             case 0 -> {
                 operator.say("deletes the queue of " + name);
-                operator.call((node, call) -> {
+                operator.call(usesQueue(name), (node, call) -> {
                     node.service().queues().delete(call, name, QUEUE);
                     return true;
                 });
             }
             case 1 -> {
                 operator.say("moves the queue of " + name + " to the start");
-                operator.call((node, call) -> node.service().groups().seek(call, QUEUE, name, OffsetSpec.START, false));
+                Reasons reasons = usesQueue(name)
+                        .may(
+                                Code.LOG_NOT_FOUND,
+                                () -> model.logs().stream().noneMatch(log -> log.cursors.containsKey(QUEUE)))
+                        .may(
+                                Code.REFUSED,
+                                () -> model.logsOf(name).stream()
+                                        .anyMatch(log -> model.queues.mayHaveLocks(log, QUEUE)));
+                operator.call(
+                        reasons,
+                        (node, call) -> node.service().groups().seek(call, QUEUE, name, OffsetSpec.START, false));
             }
             case 2 -> {
                 String log = Scene.anyLog(random);
                 var update = new CursorUpdate(log, QUEUE, scene.anyOffset(random, log), OptionalLong.empty(), 0);
                 operator.say("sets the cursor " + QUEUE + " of " + log + " to " + update.offset());
-                operator.call((node, call) -> node.service().cursors().commit(call, Command.ANY_LOG, update));
+                operator.call(
+                        scene.reasons().log(log).readable(log, update.offset()),
+                        (node, call) -> node.service().cursors().commit(call, Command.ANY_LOG, update));
             }
+            case 3, 4 -> describe(operator.anyNode(random), name);
             default -> configure(random, operator, name);
+        }
+    }
+
+    private Reasons usesQueue(String name) {
+        return scene.reasons()
+                .logOrTopic(name)
+                .may(
+                        Code.QUEUE_NOT_FOUND,
+                        () -> model.logsOf(name).stream().limit(1).noneMatch(this::hasQueue));
+    }
+
+    private boolean hasQueue(ModelLog log) {
+        return model.queues.of(log).contains(QUEUE);
+    }
+
+    private void describe(SimulatedNode at, String name) throws Exception {
+        long index = model.index();
+        List<QueueOperations.Status> found = operator.callAt(
+                at, usesQueue(name), (node, call) -> node.service().queues().describe(call, name, QUEUE));
+        if (index == model.index() && !model.clocks.isAnyWrong()) {
+            List<ModelLog> logs =
+                    model.logsOf(name).stream().filter(this::hasQueue).toList();
+            check(found.size() == logs.size(), "a queue counts its jobs", found::toString);
+            for (int i = 0; i < logs.size(); i++) {
+                model.queues.compare(logs.get(i), QUEUE, found.get(i).queue(), scene.scheduler.millis());
+            }
         }
     }
 
@@ -97,7 +139,31 @@ public final class Jobs implements Activity {
                                 Optional.of(Scene.TOPIC + "/1"), // a missing topic would be created as a single log
                                 Optional.of(""))));
         client.say("configures the queue of " + name + " with " + changes);
-        client.call((node, call) -> node.service().queues().configure(call, name, QUEUE, changes, OffsetSpec.START));
+        Supplier<String> letters = () -> changes.deadLetterLog()
+                .or(() -> model.logsOf(name).stream()
+                        .limit(1)
+                        .filter(this::hasQueue)
+                        .findAny()
+                        .map(log -> model.queues.settings(log, QUEUE).deadLetterLog()))
+                .orElse(name + ".dead-letters");
+        Reasons reasons = scene.reasons()
+                .logOrTopic(name)
+                .may(Code.LOG_NOT_FOUND, () -> model.logsOf(letters.get()).isEmpty())
+                .may(
+                        Code.REFUSED,
+                        () -> letters.get().contains("/")
+                                && model.find(letters.get()).isEmpty())
+                .may(Code.REFUSED, () -> !model.logsOf(letters.get()).stream().allMatch(Jobs::takesLetters))
+                .may(
+                        Code.INVALID_ARGUMENT,
+                        () -> model.logsOf(letters.get()).stream().anyMatch(model.logsOf(name)::contains));
+        client.call(
+                reasons,
+                (node, call) -> node.service().queues().configure(call, name, QUEUE, changes, OffsetSpec.START));
+    }
+
+    private static boolean takesLetters(ModelLog log) {
+        return !log.sealed && !log.isCompacted() && log.writerEpoch == 0;
     }
 
     private void consume(RandomGenerator random, SimulatedClient consumer) throws Exception {
@@ -126,10 +192,25 @@ public final class Jobs implements Activity {
 
     private List<Delivery.Job> take(SimulatedClient consumer, String name, JobOperations.Demand demand, Duration wait)
             throws Exception {
+        long beganMs = scene.scheduler.millis();
+        long beganIndex = model.index();
+        long beganNanos = scene.scheduler.nanoTime();
+        List<ModelRecord> ready = model.logsOf(name).stream()
+                .filter(this::hasQueue)
+                .flatMap(log -> model.queues.ready(log, QUEUE, beganMs).stream())
+                .toList();
         Delivery delivery = consumer.call(
+                        usesQueue(name),
                         (node, call) -> node.service().jobs().take(call, name, QUEUE, demand, wait, () -> false))
                 .orElse(null);
         List<Delivery.Job> jobs = delivery == null ? List.of() : delivery.jobs();
+        check(
+                !jobs.isEmpty()
+                        || ready.isEmpty()
+                        || model.index() > beganIndex
+                        || !scene.troubles.wasStableSince(beganNanos),
+                "a take gets the jobs that are ready",
+                ready::toString);
         for (Delivery.Job job : jobs) {
             ModelRecord expected =
                     model.log(job.receipt().logId()).records.get(job.receipt().offset());
@@ -156,6 +237,7 @@ public final class Jobs implements Activity {
                 settle(consumer, name, job, Settlement.Outcome.EXTEND, delayMs, List.of());
                 work(random, consumer, name, job);
             }
+            case 6 -> settle(consumer, name, job, Settlement.Outcome.UNDO, delayMs, List.of());
             case 5 -> settle(consumer, name, job, Settlement.Outcome.ACK, Settlement.DEFAULT_DURATION, List.of());
             default -> storeResult(consumer, name, job, Scene.anyLog(random));
         }
@@ -198,7 +280,11 @@ public final class Jobs implements Activity {
                         ? ""
                         : " and a result in " + results.getFirst().log()));
         var answer = new JobOperations.Answer(job.receipt().toString(), outcome, durationMs, "failed");
-        return consumer.call((node, call) -> node.service().jobs().settle(call, name, QUEUE, List.of(answer), results));
+        Reasons reasons = usesQueue(name)
+                .may(Code.LOCK_LOST, () -> !model.log(job.receipt().logId()).exists());
+        results.forEach(result -> reasons.and(consumer.reasonsToRefuse(result)));
+        return consumer.call(
+                reasons, (node, call) -> node.service().jobs().settle(call, name, QUEUE, List.of(answer), results));
     }
 
     /** Once every lock and delay is over, a consumer can finish all jobs except those whose dead letters have no place. */
@@ -239,13 +325,14 @@ public final class Jobs implements Activity {
         List<ModelLog> targets = model.logs().stream()
                 .filter(other -> other.name.equals(letters) || other.name.startsWith(letters + "/"))
                 .toList();
-        boolean noPlace = !letters.isEmpty()
-                && (targets.isEmpty()
-                        || targets.stream()
-                                .anyMatch(target -> target.sealed || target.isCompacted() || target.writerEpoch > 0));
+        boolean noPlace =
+                !letters.isEmpty() && (targets.isEmpty() || targets.stream().anyMatch(target -> !takesLetters(target)));
         // Dead letters of another queue may have arrived just now.
         long delayed = log.live()
-                .filter(record -> record.appendedMs + info.settings().delayMs() + model.clockSlackMs + 1000
+                .filter(record -> record.appendedMs
+                                + info.settings().delayMs()
+                                + model.clocks.slackSince(record.appendedIndex)
+                                + 1000
                         > scene.scheduler.millis())
                 .count();
         check(info.depth() <= delayed + (noPlace ? info.dead() : 0), "every job ends", () -> log.name + " " + info);

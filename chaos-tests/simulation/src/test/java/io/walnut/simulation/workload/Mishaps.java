@@ -122,16 +122,23 @@ public record Mishaps(Scene scene) implements Activity {
     }
 
     private void setClocks(RandomGenerator random) {
-        if (random.nextInt(4) == 0) { // rarely, because it weakens all later checks of times
+        if (random.nextInt(3) == 0) { // rarely, because it weakens the checks of times for a while
             Duration error = Scene.anyDuration(random);
             boolean ahead = random.nextBoolean();
-            for (SimulatedNode node : random.nextBoolean() ? scene.group.nodes : List.of(victim(random))) {
+            boolean all = random.nextBoolean();
+            for (SimulatedNode node : all ? scene.group.nodes : List.of(victim(random))) {
                 say("The clock of " + node.id + " is " + TimeSpan.print(error) + (ahead ? " ahead" : " behind")
                         + " for a while.");
                 node.environment.setClockError(ahead ? error : error.negated());
             }
             scene.model.clockSlackMs += 2 * error.toMillis();
-            later(random, _ -> scene.group.nodes.forEach(node -> node.environment.setClockError(Duration.ZERO)));
+            scene.model.clocks.goWrong(
+                    ahead ? error.toMillis() : -error.toMillis(),
+                    !all && scene.group.connected().size() == 3);
+            later(random, _ -> {
+                scene.group.nodes.forEach(node -> node.environment.setClockError(Duration.ZERO));
+                scene.model.clocks.goRight(scene.scheduler.millis(), scene.model.index());
+            });
         }
     }
 

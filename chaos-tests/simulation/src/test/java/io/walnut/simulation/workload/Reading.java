@@ -5,6 +5,7 @@ import static io.walnut.node.simulation.BrokenRule.check;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.Consistency;
 import io.walnut.node.service.LogDescription;
+import io.walnut.node.service.ReadFilter;
 import io.walnut.node.service.ReadOperations;
 import io.walnut.node.service.ReadSpec;
 import io.walnut.node.service.ServiceException;
@@ -18,7 +19,9 @@ import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.ReadCheck;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.command.Command;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -26,6 +29,7 @@ import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.ToLongFunction;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import jdk.jfr.Event;
 
 /** Reads, tails, gets, searches and counts at any node. Each answer must agree with a scan of the model. */
@@ -57,28 +61,77 @@ public final class Reading implements Activity {
         SimulatedNode at = reader.anyNode(random);
         long from = scene.anyOffset(random, log);
         long maxRecords = random.nextBoolean() ? 0 : random.nextLong(10);
-        int level = random.nextInt(3);
-        var spec = new ReadSpec(
-                log,
-                Command.ANY_LOG,
-                from,
-                level == 0 ? Consistency.LINEARIZABLE : Consistency.COMMITTED,
-                level == 1 ? new ReadSpec.MinFreshness(model.index(), 0) : null,
-                null,
-                true);
-        var expected = new ReadCheck(model, level == 2 ? -1 : model.index());
+        long maxBytes = random.nextInt(5) == 0 ? random.nextLong(200) : 0;
+        Freshness freshness = anyFreshness(random);
+        String key = random.nextInt(4) == 0 ? Scene.anyKey(random) : null;
+        boolean byPrefix = key != null && random.nextBoolean();
+        ReadFilter filter = key == null
+                ? null
+                : new ReadFilter(byPrefix ? null : bytes(key), byPrefix ? bytes("k") : null, List.of());
+        boolean acceptsGaps = random.nextInt(5) > 0;
+        var spec =
+                new ReadSpec(log, Command.ANY_LOG, from, freshness.consistency, freshness.demand, filter, acceptsGaps);
+        var expected = new ReadCheck(model, freshness.entitled);
         var scan = new Scan(expected, from, maxRecords);
-        reader.say("reads " + log + " from offset " + from + " at " + at.id
-                + List.of("", " after a token", " locally").get(level));
-        try {
-            reader.callAt(at, (node, call) -> {
-                node.service().reads().read(call, spec, maxRecords, 0, scan);
-                return null;
-            });
-        } catch (ServiceException e) {
-            expected.failure(log, scan.nextOffset, e);
-            throw e;
-        }
+        scan.limitsBytes = maxBytes > 0;
+        scan.filter = record -> key == null || (byPrefix ? record.key() != null : key.equals(record.key()));
+        boolean stopsAtGaps = !acceptsGaps && key == null;
+        List<ModelLog> before = model.named(log)
+                .filter(each -> each.deletedIndex > freshness.entitled)
+                .toList();
+        Reasons reasons = scan.reasons(scene, log)
+                .may(Code.LOG_NOT_FOUND, () -> !before.stream().allMatch(ModelLog::exists))
+                .may(Code.OFFSET_TRIMMED, log, found -> stopsAtGaps && hasGap(found, scan.nextOffset, found.end));
+        reader.say("reads " + log + " from offset " + from + " at " + at.id + freshness.text
+                + (key == null ? "" : ", with a filter"));
+        reader.callAt(at, reasons, (node, call) -> {
+            node.service().reads().read(call, spec, maxRecords, maxBytes, scan);
+            return null;
+        });
+        check(
+                maxRecords == 0 || scan.records.size() - scan.lastBatchRecords < maxRecords,
+                "a read keeps its limit",
+                scan.records::toString);
+        check(
+                !stopsAtGaps || scan.records.size() == Math.max(0, scan.nextOffset - from),
+                "a reader that accepts no gaps gets none",
+                scan.records::toString);
+    }
+
+    private static boolean hasGap(ModelLog log, long from, long to) {
+        return log.live().filter(record -> record.offset >= from).count() < to - from;
+    }
+
+    /** @param entitled the index of the last entry that the reader must see */
+    private record Freshness(Consistency consistency, ReadSpec.MinFreshness demand, long entitled, String text) {}
+
+    private Freshness anyFreshness(RandomGenerator random) {
+        long stalenessMs = Scene.pick(random, List.of(1L, 50L, 2000L));
+        return switch (random.nextInt(5)) {
+            case 0 -> new Freshness(Consistency.COMMITTED, null, -1, " locally");
+            case 1 ->
+                new Freshness(
+                        Consistency.COMMITTED,
+                        new ReadSpec.MinFreshness(model.index(), 0),
+                        model.index(),
+                        " after a token");
+            case 2 -> {
+                long index = model.index();
+                while (index >= 0 && scene.group.entry(index).timeMs() >= scene.scheduler.millis() - stalenessMs) {
+                    index--;
+                }
+                yield new Freshness(
+                        Consistency.COMMITTED,
+                        new ReadSpec.MinFreshness(0, stalenessMs),
+                        index,
+                        ", at most " + stalenessMs + " ms behind");
+            }
+            default -> new Freshness(Consistency.LINEARIZABLE, null, model.index(), "");
+        };
+    }
+
+    private static ByteBuffer bytes(String text) {
+        return StandardCharsets.UTF_8.encode(text);
     }
 
     private void tail(RandomGenerator random) throws Exception {
@@ -87,13 +140,29 @@ public final class Reading implements Activity {
         var spec = new ReadSpec(log.name(), log.id(), log.startOffset(), Consistency.LINEARIZABLE, null, null, true);
         var scan = new Scan(new ReadCheck(model), spec.fromOffset(), 0);
         follower.say("follows " + log.name() + " at " + at.id);
-        follower.callAt(at, (node, call) -> {
+        follower.callAt(at, scan.reasons(scene, log.name()).log(log), (node, call) -> {
             Thread thread = Thread.currentThread();
-            scene.scheduler.after(Duration.ofSeconds(8).toNanos(), () -> {
+            scene.scheduler.after(Duration.ofSeconds(3).toNanos(), () -> {
+                long index = model.index();
+                long nanos = scene.scheduler.nanoTime();
+                scene.scheduler.after(Duration.ofMillis(900).toNanos(), () -> {
+                    if (!scan.cancelled
+                            && scene.troubles.wasStableSince(nanos)
+                            && model.log(log.id()).setting(Setting.KEEP_LOCAL_MS) == 0
+                            && model.log(log.id()).setting(Setting.KEEP_LOCAL_BYTES) == 0) {
+                        new ReadCheck(model, index).end(model.log(log.id()), scan.nextOffset);
+                    }
+                });
+            });
+            scene.scheduler.after(Duration.ofSeconds(5).toNanos(), () -> {
                 scan.cancelled = true;
                 LockSupport.unpark(thread);
             });
-            node.service().reads().tail(call, spec, 1000, scan);
+            try {
+                node.service().reads().tail(call, spec, 1000, scan);
+            } finally {
+                scan.cancelled = true;
+            }
             return null;
         });
     }
@@ -103,6 +172,7 @@ public final class Reading implements Activity {
         long earliestMs = scene.scheduler.millis();
         Optional<RecordPage.Run> found = reader.callAt(
                 at,
+                scene.reasons().logOrTopic(name).must(Code.INVALID_ARGUMENT, name, log -> !log.isCompacted()),
                 (node, call) -> node.service()
                         .reads()
                         .get(
@@ -117,10 +187,11 @@ public final class Reading implements Activity {
                     Optional<ModelRecord> newest = log.newest(key, index)
                             .filter(record -> record.isReadableAt(index) && record.payload.value() != null);
                     return found.isEmpty()
-                            ? newest.filter(record ->
-                                            record.expiresMs() > scene.scheduler.millis() + model.clockSlackMs)
+                            ? newest.filter(record -> record.expiresMs()
+                                            > scene.scheduler.millis() + model.clocks.slackSince(record.appendedIndex))
                                     .isEmpty()
-                            : newest.filter(record -> record.expiresMs() >= earliestMs - model.clockSlackMs
+                            : newest.filter(record -> record.expiresMs()
+                                                    >= earliestMs - model.clocks.slackSince(record.appendedIndex)
                                             && record.offset == found.get().baseOffset()
                                             && WrittenRecord.decode(found.get().bytes())
                                                     .equals(List.of(record.payload)))
@@ -141,7 +212,7 @@ public final class Reading implements Activity {
                         .map(time::applyAsLong)
                         .orElse(0L);
         var expected = new ReadCheck(model);
-        long found = reader.callAt(reader.anyNode(random), (node, call) -> {
+        long found = reader.callAt(reader.anyNode(random), scene.reasons().logOrTopic(name), (node, call) -> {
             ReadOperations reads = node.service().reads();
             if (!byEventTime) {
                 return reads.findOffset(call, name, timeMs, Consistency.LINEARIZABLE);
@@ -153,14 +224,14 @@ public final class Reading implements Activity {
                     .orElse(Long.MAX_VALUE);
         });
         check(
-                model.clockSlackMs > 0
-                        || expected.everHeld(
-                                name,
-                                (log, index) -> log.live()
-                                        .filter(record -> record.visibleIndex <= index)
-                                        .takeWhile(record -> !byEventTime || record.offset <= found)
-                                        .allMatch(record ->
-                                                (record.offset < found) == (time.applyAsLong(record) < timeMs))),
+                expected.everHeld(
+                        name,
+                        (log, index) -> log.live()
+                                .filter(record -> record.visibleIndex <= index)
+                                .takeWhile(record -> !byEventTime || record.offset <= found)
+                                .allMatch(record -> (record.offset < found) == (time.applyAsLong(record) < timeMs)
+                                        || Math.abs(time.applyAsLong(record) - timeMs)
+                                                < model.clocks.slackSince(record.appendedIndex))),
                 "a search agrees with a scan",
                 () -> "found offset " + found + " of " + name + " for the " + (byEventTime ? "event time" : "time")
                         + " near offset " + near);
@@ -168,8 +239,10 @@ public final class Reading implements Activity {
 
     private void count(SimulatedNode at, String name) throws Exception {
         long index = model.index();
-        LogDescription found =
-                reader.callAt(at, (node, call) -> node.service().logs().describe(call, name, Consistency.LINEARIZABLE));
+        LogDescription found = reader.callAt(
+                at,
+                scene.reasons().log(name),
+                (node, call) -> node.service().logs().describe(call, name, Consistency.LINEARIZABLE));
         if (index == model.index()) {
             ModelLog log = model.find(name).orElseThrow();
             LogInfo info = found.details().info();
@@ -179,7 +252,12 @@ public final class Reading implements Activity {
                             && found.stableOffset() == log.stableOffset()
                             && log.end - log.start - found.compactedRecords()
                                     == log.live().count()
-                            && found.details().cursors().equals(log.cursors),
+                            && found.details().cursors().equals(log.cursors)
+                            && info.sealed() == log.sealed
+                            && found.details().writerEpoch() == log.writerEpoch
+                            && Stream.of(Setting.values())
+                                    .allMatch(setting ->
+                                            found.settings().getOrDefault(setting, 0L) == log.setting(setting)),
                     "a description agrees with a scan",
                     () -> at.id + " says " + found);
             found.cursors()

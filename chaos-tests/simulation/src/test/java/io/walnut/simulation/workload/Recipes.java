@@ -5,6 +5,7 @@ import static io.walnut.node.simulation.BrokenRule.check;
 import io.walnut.node.service.Consistency;
 import io.walnut.node.service.CursorUpdate;
 import io.walnut.node.service.NewBatch;
+import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.service.TopicName;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
@@ -14,6 +15,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.KeyChecks;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -70,6 +72,9 @@ public final class Recipes implements Activity {
         ByteBuffer key = StandardCharsets.UTF_8.encode(next.key());
         long seen = counter.callAt(
                         counter.anyNode(random),
+                        scene.reasons()
+                                .logOrTopic(log.name())
+                                .must(Code.INVALID_ARGUMENT, log.name(), found -> !found.isCompacted()),
                         (node, call) -> node.service()
                                 .reads()
                                 .get(call, TopicName.of(log.name()), key, Consistency.LINEARIZABLE, null))
@@ -88,14 +93,22 @@ public final class Recipes implements Activity {
         });
         counter.say("sets " + next + " in " + log.name() + " if the key is still "
                 + (seen < 0 ? "absent" : "at offset " + seen));
-        counter.appendOnce(
-                1,
-                counter.batch(log.name(), List.of(next), null, OptionalLong.empty())
-                        .withKeys(new NewBatch.Keys(null, key, seen)));
+        NewBatch batch = counter.batch(log.name(), List.of(next), null, OptionalLong.empty())
+                .withKeys(new NewBatch.Keys(null, key, seen));
+        if (random.nextBoolean()) {
+            counter.appendOnce(1, batch);
+        } else { // with a move, it is a command of its own, which other appends can overtake
+            var move = new CursorUpdate(log.name(), "count", 0, OptionalLong.empty(), Command.NO_EPOCH);
+            counter.call(
+                    1,
+                    counter.reasonsToRefuse(batch),
+                    (node, call) -> node.service().appends().appendAll(call, List.of(batch), List.of(move)));
+        }
     }
 
     private boolean isAbsent(ModelRecord record) {
-        return record.payload.value() == null || record.expiresMs() <= scene.scheduler.millis() + model.clockSlackMs;
+        return record.payload.value() == null
+                || record.expiresMs() <= scene.scheduler.millis() + model.clocks.slackSince(record.appendedIndex);
     }
 
     /** An append that expects the end of the log has seen all records before it. */
@@ -140,7 +153,7 @@ public final class Recipes implements Activity {
         }
         if (guaranteed
                 && expected.alteredIndex <= beganIndex
-                && scene.scheduler.millis() + model.clockSlackMs
+                && scene.scheduler.millis() + model.clocks.slackSince(beganIndex)
                         < beganMs + expected.settingOrDay(Setting.KEEP_DELETES_MS)) {
             values.forEach((key, value) -> expected.newest(key, model.index())
                     .ifPresent(newest -> check(
@@ -153,10 +166,12 @@ public final class Recipes implements Activity {
     /** Workers that store their results together with their cursor process each record once. */
     private void work(RandomGenerator random, SimulatedClient worker) throws Exception {
         LogInfo input = worker.describe(Scene.anyLog(random));
-        Result.Leased lease = worker.call((node, call) ->
-                node.service().cursors().lease(call, input.name(), input.id(), "work", worker.name, 1000, 0));
+        Result.Leased lease = lease(worker, input, 1000, Command.NO_EPOCH);
         Scan page = worker.read(worker.anyNode(random), input, Math.max(lease.offset(), input.startOffset()), 5);
         think(worker, random);
+        if (random.nextInt(3) == 0) {
+            lease(worker, input, 2000, lease.epoch());
+        }
         if (page.nextOffset > lease.offset()) {
             String output = Scene.anyLog(random);
             var total = new WrittenRecord(null, scene.newValue());
@@ -172,7 +187,28 @@ public final class Recipes implements Activity {
             NewBatch batch = worker.batch(output, List.of(total), null, OptionalLong.empty());
             var move = new CursorUpdate(
                     input.name(), "work", page.nextOffset, OptionalLong.of(lease.offset()), lease.epoch());
-            worker.call((node, call) -> node.service().appends().appendAll(call, List.of(batch), List.of(move)));
+            worker.call(
+                    worker.reasonsToRefuse(batch).log(input.name()).readable(input.name(), move.offset()),
+                    (node, call) -> node.service().appends().appendAll(call, List.of(batch), List.of(move)));
         }
+        if (random.nextInt(3) == 0) {
+            lease(worker, input, 0, lease.epoch());
+        } else if (random.nextInt(3) == 0) {
+            var move = new CursorUpdate(
+                    input.name(), "work", page.nextOffset, OptionalLong.of(page.nextOffset), Command.NO_EPOCH);
+            worker.say("confirms its cursor without its lease");
+            worker.call(
+                    scene.reasons().log(input).readable(input.name(), move.offset()),
+                    (node, call) -> node.service().cursors().commit(call, input.id(), move));
+        }
+    }
+
+    private Result.Leased lease(SimulatedClient worker, LogInfo log, long durationMs, long epoch) throws Exception {
+        worker.say("leases the cursor of " + log.name() + " for " + durationMs + " ms");
+        return worker.call(
+                scene.reasons().log(log),
+                (node, call) -> node.service()
+                        .cursors()
+                        .lease(call, log.name(), log.id(), "work", worker.name, durationMs, epoch));
     }
 }

@@ -2,12 +2,14 @@ package io.walnut.simulation.workload;
 
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.ReadSink;
+import io.walnut.node.service.ServiceException.Code;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ReadCheck;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 
 /** Collects the pages of a read or a tail, and has the model check each one. */
 public final class Scan implements ReadSink {
@@ -20,12 +22,27 @@ public final class Scan implements ReadSink {
 
     public long nextOffset;
     boolean cancelled;
+    int lastBatchRecords;
+
+    /** Selects the records that the reader has asked for. */
+    Predicate<WrittenRecord> filter = _ -> true;
+
+    /** Whether the read may end early because of its size. */
+    boolean limitsBytes;
 
     /** A {@code maxRecords} of 0 means no limit. */
     Scan(ReadCheck check, long from, long maxRecords) {
         this.check = check;
         this.nextOffset = from;
         this.maxRecords = maxRecords;
+    }
+
+    /** Returns the reasons for which a read may fail at the offset that it has reached. */
+    Reasons reasons(Scene scene, String name) {
+        return scene.reasons()
+                .log(name)
+                .may(Code.OFFSET_TRIMMED, name, found -> found.start > nextOffset)
+                .may(Code.OFFSET_BEYOND_END, name, found -> found.end < nextOffset);
     }
 
     @Override
@@ -49,11 +66,15 @@ public final class Scan implements ReadSink {
         }
         found.headMap(nextOffset).clear(); // clients skip the start of a batch
         ModelLog expected = check.model().log(described.id());
-        check.page(expected, nextOffset, page.nextOffset(), found);
+        check.page(expected, nextOffset, page.nextOffset(), found, filter);
+        for (RecordPage.Run run : page.runs()) {
+            lastBatchRecords = run.count();
+            check.timestamp(expected, run.baseOffset() + run.count() - 1, run.timestampMs());
+        }
         records.putAll(found);
         log = described;
         nextOffset = page.nextOffset();
-        if (atEnd && (maxRecords == 0 || records.size() < maxRecords)) {
+        if (atEnd && !limitsBytes && (maxRecords == 0 || records.size() < maxRecords)) {
             check.end(expected, nextOffset);
         }
     }

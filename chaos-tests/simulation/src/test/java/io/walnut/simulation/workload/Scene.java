@@ -2,11 +2,14 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.simulation.cluster.ScriptedGroup;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.record.BatchWriter;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,6 +30,7 @@ public final class Scene {
     public final ScriptedGroup group;
     public final Scheduler scheduler;
     public final Model model;
+    public final Troubles troubles;
     final List<SimulatedClient> clients = new ArrayList<>();
 
     /** Requests that the network has held back, until an event delivers them. */
@@ -45,6 +49,7 @@ public final class Scene {
         this.group = group;
         this.scheduler = group.scheduler;
         this.model = group.model;
+        this.troubles = new Troubles(this);
         this.firstIndex = model.allLogs().stream().anyMatch(log -> log.end > 0) ? model.index() : 0;
     }
 
@@ -100,6 +105,36 @@ public final class Scene {
                                     kind == 4 && compacted ? timeMs : BatchWriter.FOR_EVER));
         }
         return records;
+    }
+
+    /** Returns no reasons yet. */
+    public Reasons reasons() {
+        return new Reasons(model);
+    }
+
+    /** Returns the reasons for which a log refuses records. */
+    public Reasons reasonsToRefuse(String log, List<WrittenRecord> records) {
+        return reasons()
+                .log(log)
+                .must(
+                        Code.INVALID_ARGUMENT,
+                        log,
+                        found -> !found.isCompacted() && records.stream().anyMatch(WrittenRecord::expires))
+                .must(
+                        Code.RECORD_TOO_LARGE,
+                        log,
+                        found -> records.stream()
+                                .anyMatch(record -> record.exceeds(found.setting(Setting.MAX_RECORD_BYTES), 0)))
+                .may(
+                        Code.RECORD_TOO_LARGE,
+                        log,
+                        found -> records.stream()
+                                .anyMatch(record -> record.exceeds(found.setting(Setting.MAX_RECORD_BYTES), 32)))
+                .may(Code.OVERLOADED, log, ModelLog::hasQuota)
+                .may(
+                        Code.OVERLOADED,
+                        log,
+                        found -> model.version() < StateVersion.HIDDEN_RECORDS && found.stableOffset() < found.end);
     }
 
     public void holdBack(Runnable request) {

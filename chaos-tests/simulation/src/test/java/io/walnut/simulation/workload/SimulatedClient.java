@@ -14,10 +14,14 @@ import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.simulation.BrokenRule;
 import io.walnut.node.simulation.SimulatedEnvironment;
 import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.ReadCheck;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.command.KeyChecks;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
@@ -87,11 +91,11 @@ public final class SimulatedClient implements CallContext.Source {
     }
 
     /** Sends a change, mostly to the leader, and repeats it after a retryable error. */
-    public <T> T call(int attempts, Request<T> request) throws ServiceException, InterruptedException {
+    public <T> T call(int attempts, Reasons reasons, Request<T> request) throws ServiceException, InterruptedException {
         inDoubt = false;
         for (int attempt = 1; ; attempt++) {
             try {
-                return attempt(request);
+                return attempt(reasons, request);
             } catch (ServiceException e) {
                 inDoubt |= e.mayHaveBeenApplied();
                 if (attempt == attempts || !e.isRetryable()) {
@@ -102,25 +106,47 @@ public final class SimulatedClient implements CallContext.Source {
         }
     }
 
-    public <T> T call(Request<T> request) throws ServiceException, InterruptedException {
-        return call(4, request);
+    public <T> T call(Reasons reasons, Request<T> request) throws ServiceException, InterruptedException {
+        return call(4, reasons, request);
     }
 
-    private <T> T attempt(Request<T> request) throws ServiceException, InterruptedException {
+    // TEMPORARY
+    public <T> T call(int attempts, Request<T> request) throws ServiceException, InterruptedException {
+        return call(attempts, anything(), request);
+    }
+
+    public <T> T callAt(SimulatedNode node, Request<T> request) throws ServiceException, InterruptedException {
+        return callAt(node, anything(), request);
+    }
+
+    private Reasons anything() {
+        Reasons reasons = scene.reasons();
+        for (Code code : Code.values()) {
+            reasons.may(code, () -> true);
+        }
+        return reasons;
+    }
+
+    /** For a call that only the state or a fault can refuse. */
+    public <T> T call(Request<T> request) throws ServiceException, InterruptedException {
+        return call(scene.reasons(), request);
+    }
+
+    private <T> T attempt(Reasons reasons, Request<T> request) throws ServiceException, InterruptedException {
         RandomGenerator random = scene.scheduler.random();
         SimulatedNode node = scene.group
                 .leader()
                 .filter(_ -> scene.calm || random.nextInt(8) > 0)
                 .orElse(anyNode(random));
         if (random.nextDouble() >= scene.lossRate) {
-            return callAt(node, request);
+            return callAt(node, reasons, request);
         }
         if (random.nextBoolean()) {
-            var _ = send(node, request);
+            var _ = send(node, reasons, request);
         } else {
             scene.holdBack(() -> {
                 scene.scheduler.say("A late request of " + name + " reaches " + node.id + ".");
-                var _ = send(node, request);
+                var _ = send(node, reasons, request);
             });
         }
         say("gets no answer from " + node.id);
@@ -132,25 +158,28 @@ public final class SimulatedClient implements CallContext.Source {
     }
 
     /** Makes one attempt over a sound network. */
-    public <T> T callAt(SimulatedNode node, Request<T> request) throws ServiceException, InterruptedException {
+    public <T> T callAt(SimulatedNode node, Reasons reasons, Request<T> request)
+            throws ServiceException, InterruptedException {
         environment.sleep(Duration.ofNanos(scene.group.latencyNanos() / 4));
         try {
-            return send(node, request).get();
+            return send(node, reasons, request).get();
         } catch (ExecutionException e) {
             throw (ServiceException) e.getCause();
         }
     }
 
-    private <T> CompletableFuture<T> send(SimulatedNode node, Request<T> request) {
+    private <T> CompletableFuture<T> send(SimulatedNode node, Reasons reasons, Request<T> request) {
         SimulatedNode.Running running = node.running().orElse(null);
         if (running == null) {
             return CompletableFuture.failedFuture(ServiceException.unavailable(node.id + " is down"));
         }
         var answer = new CompletableFuture<T>();
         node.environment.startVirtual(() -> {
-            try {
+            var watched = new WatchedCall(scene, running, name, reasons);
+            try (watched) {
                 T result = request.send(running, context(node).withTimeout(TIMEOUT));
                 if (!running.hasCrashed()) {
+                    watched.succeeded();
                     answer.complete(result);
                 }
             } catch (Exception e) {
@@ -160,6 +189,7 @@ public final class SimulatedClient implements CallContext.Source {
                         scene.scheduler.fail(
                                 new BrokenRule("a sound node does not fail", failure.getMessage()).initCause(e));
                     }
+                    watched.failed(failure);
                     answer.completeExceptionally(failure);
                 }
             } finally {
@@ -180,7 +210,9 @@ public final class SimulatedClient implements CallContext.Source {
     }
 
     public LogInfo describe(String log) throws ServiceException, InterruptedException {
-        return call((node, call) -> node.service().logs().find(call, log, Consistency.LINEARIZABLE));
+        return call(
+                scene.reasons().log(log),
+                (node, call) -> node.service().logs().find(call, log, Consistency.LINEARIZABLE));
     }
 
     /** Returns a batch in the log's present writer epoch. */
@@ -194,14 +226,64 @@ public final class SimulatedClient implements CallContext.Source {
         return new NewBatch(log, bytes, records.size(), (int) crc.getValue(), stamp, expectedOffset, epoch, "");
     }
 
+    public Reasons reasonsToRefuse(NewBatch batch) {
+        Reasons reasons = scene.reasonsToRefuse(batch.log(), WrittenRecord.decode(batch.records()));
+        if (batch.expectedOffset().isPresent()) {
+            reasons.may(Code.OFFSET_MISMATCH, batch.log(), log -> log.stableOffset() < log.end);
+        }
+        if (batch.keys().conditionKey() != null) {
+            String key = StandardCharsets.UTF_8
+                    .decode(batch.keys().conditionKey().duplicate())
+                    .toString();
+            reasons.must(Code.INVALID_ARGUMENT, batch.log(), log -> !log.isCompacted())
+                    .may(Code.OVERLOADED, batch.log(), log -> log.stableOffset() < log.end)
+                    .may(
+                            Code.KEY_MISMATCH,
+                            batch.log(),
+                            log -> mayDiffer(log, key, batch.keys().keyOffset()));
+        }
+        return reasons;
+    }
+
+    /** The key of a record in an open transaction has no certain offset. */
+    private boolean mayDiffer(ModelLog log, String key, long expected) {
+        long nowMs = scene.scheduler.millis();
+        return log.live()
+                .filter(record -> key.equals(record.payload.key()))
+                .reduce((_, later) -> later)
+                .map(newest -> {
+                    long slackMs = scene.model.clocks.slackSince(newest.appendedIndex);
+                    boolean mayBeAbsent = newest.payload.value() == null || newest.expiresMs() <= nowMs + slackMs;
+                    boolean mayBePresent = newest.payload.value() != null && newest.expiresMs() >= nowMs - slackMs;
+                    return newest.offset >= log.stableOffset()
+                            || (mayBeAbsent && expected != KeyChecks.ABSENT)
+                            || (mayBePresent && expected != newest.offset);
+                })
+                .orElse(expected != KeyChecks.ABSENT);
+    }
+
     /** Appends, and holds the log to the answer. */
     public AppendReceipt append(int attempts, NewBatch batch) throws ServiceException, InterruptedException {
         AppendReceipt receipt = call(
                 attempts,
+                reasonsToRefuse(batch),
                 (node, call) -> node.service().appends().append(call, batch).get());
         say("gets offset " + receipt.firstOffset() + (receipt.duplicate() ? " for a repeat" : ""));
-        scene.model.promises.acknowledged(batch.log(), receipt.firstOffset(), WrittenRecord.decode(batch.records()));
+        acknowledged(batch, receipt);
         return receipt;
+    }
+
+    public void acknowledged(NewBatch batch, AppendReceipt receipt) {
+        ModelLog log = scene.model.promises.acknowledged(
+                batch.log(), receipt.firstOffset(), WrittenRecord.decode(batch.records()));
+        ModelRecord first = log.records.get(receipt.firstOffset());
+        check(
+                receipt.nextOffset() == receipt.firstOffset() + batch.count()
+                        && receipt.token() >= first.appendedIndex
+                        && Math.abs(receipt.timestampMs() - first.appendedMs)
+                                <= scene.model.clocks.slackSince(first.appendedIndex),
+                "a receipt describes its batch",
+                () -> receipt + " for " + first);
     }
 
     /** Like {@link #append}, for records that no other call sends. */
@@ -225,7 +307,7 @@ public final class SimulatedClient implements CallContext.Source {
             throws ServiceException, InterruptedException {
         var spec = new ReadSpec(log.name(), log.id(), from, Consistency.LINEARIZABLE, null, null, true);
         var scan = new Scan(new ReadCheck(scene.model), from, maxRecords);
-        return callAt(at, (node, call) -> {
+        return callAt(at, scan.reasons(scene, log.name()).log(log), (node, call) -> {
             node.service().reads().read(call, spec, maxRecords, 0, scan);
             return scan;
         });

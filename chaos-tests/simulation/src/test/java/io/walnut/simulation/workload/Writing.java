@@ -3,10 +3,12 @@ package io.walnut.simulation.workload;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.AppendReceipt;
+import io.walnut.node.service.AppendSequence;
 import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
@@ -19,6 +21,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -27,7 +30,7 @@ import jdk.jfr.Event;
 /** A writer that appends exactly once, as docs/develop/protocol.md and keys.md describe. */
 public final class Writing implements Activity {
     private final Scene scene;
-    private final SimulatedClient writer;
+    final SimulatedClient writer;
     private final Map<Long, NewBatch.Stamp> nextByLog = new TreeMap<>();
     private final List<NewBatch> withIdempotencyKey = new ArrayList<>();
     private final Map<Long, Long> namedRecordsByLog = new HashMap<>();
@@ -47,7 +50,50 @@ public final class Writing implements Activity {
                 writer.event(6, this::appendUnstamped),
                 writer.event(4, this::appendWithKey),
                 writer.event(2, this::appendAtomically),
-                writer.event(1, this::resume));
+                writer.event(3, this::stream),
+                writer.event(2, this::resume));
+    }
+
+    /** Returns a task that appends to a log. */
+    SimulatedClient.Task appendTo(String log) {
+        return random -> produce(random, log, scene.newRecords(random, log));
+    }
+
+    /** Sends several batches without waiting for the answers, and may send them all again. */
+    private void stream(RandomGenerator random) throws Exception {
+        LogInfo log = writer.describe(Scene.anyLog(random));
+        long producerId = random.nextLong(1, Long.MAX_VALUE);
+        List<NewBatch> batches = new ArrayList<>();
+        Reasons reasons = scene.reasons();
+        long sequence = 0;
+        for (int left = random.nextInt(20) == 0 ? 34 : 2 + random.nextInt(3); left > 0; left--) {
+            List<WrittenRecord> records = left > 4
+                    ? List.of(new WrittenRecord(null, scene.newValue()))
+                    : scene.newRecords(random, log.name());
+            scene.model.promises.atMostOnce(records, log.endOffset());
+            var stamp = new NewBatch.Stamp(producerId, 1, sequence, OptionalLong.of(log.endOffset()));
+            batches.add(writer.batch(log.name(), records, stamp, OptionalLong.empty()));
+            reasons.and(writer.reasonsToRefuse(batches.getLast()));
+            sequence += records.size();
+        }
+        for (int rounds = 1 + random.nextInt(2); rounds > 0; rounds--) {
+            writer.say("streams " + batches.size() + " batches to " + log.name());
+            List<NewBatch> sent = List.copyOf(batches);
+            writer.call(reasons, (node, call) -> {
+                AppendSequence stream = node.service().appends().openSequence(call, () -> {}, () -> false);
+                List<CompletableFuture<AppendReceipt>> answers = new ArrayList<>();
+                for (NewBatch batch : sent) {
+                    answers.add(stream.append(batch));
+                }
+                for (int i = 0; i < sent.size(); i++) {
+                    writer.acknowledged(sent.get(i), answers.get(i).get());
+                }
+                return null;
+            });
+            if (batches.size() > 32) { // repeats only the batches that the log must still know
+                batches.subList(0, batches.size() - 32).clear();
+            }
+        }
     }
 
     private void produce(RandomGenerator random, String name, List<WrittenRecord> records) throws Exception {
@@ -75,7 +121,9 @@ public final class Writing implements Activity {
     }
 
     private void resolve(ModelLog log, NewBatch.Stamp stamp, WrittenRecord first) throws Exception {
-        boolean applied = writer.call((node, call) -> node.service().producers().resolve(call, log.name, stamp))
+        boolean applied = writer.call(
+                        scene.reasons().log(log.name),
+                        (node, call) -> node.service().producers().resolve(call, log.name, stamp))
                 > stamp.sequence();
         writer.say("resolves that its append " + (applied ? "was applied" : "was not applied"));
         if (log.exists()) {
@@ -100,14 +148,22 @@ public final class Writing implements Activity {
         NewBatch batch;
         if (random.nextBoolean() && !withIdempotencyKey.isEmpty()) {
             batch = Scene.pick(random, withIdempotencyKey);
+            if (random.nextInt(4) == 0) {
+                batch = writer.batch(batch.log(), scene.newRecords(random, batch.log()), null, OptionalLong.empty())
+                        .withKeys(batch.keys());
+            }
         } else {
             List<WrittenRecord> records = scene.newRecords(random, log);
+            Map<Long, ModelRecord> earlier = new HashMap<>();
             Map<Long, Long> knownUntilMs = new HashMap<>();
             scene.model.promises.whenAppended(records.getFirst(), record -> {
                 Long before = knownUntilMs.put(
                         record.log.id, record.appendedMs + record.log.settingOrDay(Setting.IDEMPOTENCY_WINDOW_MS));
+                ModelRecord first = earlier.put(record.log.id, record);
                 check(
-                        before == null || scene.scheduler.millis() + scene.model.clockSlackMs >= before,
+                        before == null
+                                || scene.scheduler.millis() + scene.model.clocks.slackSince(first.appendedIndex)
+                                        >= before,
                         "an idempotency key holds for its window",
                         record::toString);
             });
@@ -130,13 +186,15 @@ public final class Writing implements Activity {
                         .map(batch -> WrittenRecord.decode(batch.records()) + " to " + batch.log())
                         .collect(Collectors.joining(" and "))
                 + " atomically");
+        Reasons reasons = scene.reasons()
+                .must(
+                        Code.INVALID_ARGUMENT,
+                        () -> batches.getFirst().log().equals(batches.getLast().log()));
+        batches.forEach(batch -> reasons.and(writer.reasonsToRefuse(batch)));
         List<AppendReceipt> receipts =
-                writer.call(1, (node, call) -> node.service().appends().appendAll(call, batches, List.of()));
+                writer.call(1, reasons, (node, call) -> node.service().appends().appendAll(call, batches, List.of()));
         for (int i = 0; i < batches.size(); i++) {
-            scene.model.promises.acknowledged(
-                    batches.get(i).log(),
-                    receipts.get(i).firstOffset(),
-                    WrittenRecord.decode(batches.get(i).records()));
+            writer.acknowledged(batches.get(i), receipts.get(i));
         }
     }
 
@@ -144,7 +202,12 @@ public final class Writing implements Activity {
     private void resume(RandomGenerator random) throws Exception {
         LogInfo log = writer.describe(Scene.anyLog(random));
         long producerId = Integer.toUnsignedLong(Objects.hash(writer.name, log.id(), scene.group.history));
+        if (random.nextInt(3) == 0) {
+            reopen(random, log, producerId + 1);
+            return;
+        }
         Result.Opened opened = writer.call(
+                scene.reasons().log(log),
                 (node, call) -> node.service().producers().open(call, log.name(), log.id(), producerId, 0, false));
         var payload = new WrittenRecord(Scene.anyKey(random), scene.newValue());
         writer.say("resumes after " + opened.appended() + " records, and appends " + payload + " to " + log.name());
@@ -161,6 +224,32 @@ public final class Writing implements Activity {
                         List.of(payload),
                         new NewBatch.Stamp(producerId, opened.epoch(), 0, OptionalLong.of(log.endOffset())),
                         OptionalLong.empty()));
+    }
+
+    /** Removes a named producer, or opens it in an epoch of its own choice and appends. The model judges the results. */
+    private void reopen(RandomGenerator random, LogInfo log, long producerId) throws Exception {
+        boolean remove = random.nextInt(3) == 0;
+        int epoch = remove ? 0 : random.nextInt(6);
+        writer.say((remove ? "removes" : "opens epoch " + epoch + " of") + " a named producer of " + log.name());
+        Result.Opened opened = writer.call(
+                scene.reasons().log(log),
+                (node, call) -> node.service().producers().open(call, log.name(), log.id(), producerId, epoch, remove));
+        if (!remove) {
+            var stamp = new NewBatch.Stamp(producerId, opened.epoch(), 0, OptionalLong.of(log.endOffset()));
+            writer.call(
+                    1,
+                    scene.reasons().log(log.name()).may(Code.OVERLOADED, log.name(), ModelLog::hasQuota),
+                    (node, call) -> node.service()
+                            .appends()
+                            .append(
+                                    call,
+                                    writer.batch(
+                                            log.name(),
+                                            List.of(new WrittenRecord(null, scene.newValue())),
+                                            stamp,
+                                            OptionalLong.empty()))
+                            .get());
+        }
     }
 
     @Override

@@ -1,0 +1,216 @@
+package io.walnut.simulation.model;
+
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import io.walnut.node.batch.BatchCompression;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.KeyChecks;
+import io.walnut.wal.logs.command.Settlement;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Decides whether a batch is new, a repeat or refused, and adds its records. See docs/start/guarantees.md and docs/develop/keys.md. */
+final class ModelAppends {
+    private final Model model;
+
+    /** By the hash of the log and the idempotency key. */
+    private final Map<Object, KeyedBatch> keyed = new HashMap<>();
+
+    private record KeyedBatch(List<WrittenRecord> records, long offset, long expiresMs, long index) {}
+
+    /**
+     * What may become of an item.
+     *
+     * @param original the offset of the batch that it may repeat, or -1
+     */
+    private record Prospect(Grounds grounds, long original, boolean mustRepeat) {}
+
+    ModelAppends(Model model) {
+        this.model = model;
+    }
+
+    void append(Command.Append append, Result result) throws IOException {
+        if (append.allOrNone()) {
+            appendAll(new Command.Transaction(append.timestampMs(), append.items(), List.of()), result);
+            return;
+        }
+        if (result instanceof Result.Rejected(Result.Rejection rejection)) {
+            model.ofOlderState().judge(rejection, "the append");
+            return;
+        }
+        for (int slot = 0; slot < append.items().size(); slot++) {
+            Command.AppendItem item = append.items().get(slot);
+            Result.AppendOutcome outcome = ((Result.Appends) result).outcomes().get(slot);
+            if (model.log(item.logId()) != null) { // not an internal log
+                judge(item, prospect(item), outcome);
+                add(item, outcome, false);
+            }
+        }
+    }
+
+    void appendAll(Command.Transaction all, Result result) throws IOException {
+        if (all.items().stream().anyMatch(item -> model.log(item.logId()) == null)) {
+            return;
+        }
+        List<Prospect> prospects = new ArrayList<>();
+        List<WrittenRecord> records = new ArrayList<>();
+        for (Command.AppendItem item : all.items()) {
+            prospects.add(prospect(item));
+            records.addAll(payloads(item));
+        }
+        Grounds rest = model.ofOlderState()
+                .and(model.queues.grounds(all.settlements(), !records.isEmpty(), all.timestampMs()));
+        all.moves().forEach(move -> rest.and(model.cursors.grounds(move, all.timestampMs())));
+        if (!(result instanceof Result.Appends(List<Result.AppendOutcome> outcomes))) {
+            rest.judge(((Result.Rejected) result).rejection(), "the atomic append");
+            return;
+        }
+
+        boolean refused = outcomes.stream()
+                .anyMatch(
+                        outcome -> refusal(outcome) != null && refusal(outcome).reason() != Reason.ABORTED);
+        boolean retried = false;
+        for (int slot = 0; slot < outcomes.size(); slot++) {
+            Result.AppendOutcome outcome = outcomes.get(slot);
+            prospects.get(slot).grounds.may(refused, Reason.ABORTED);
+            judge(all.items().get(slot), prospects.get(slot), outcome);
+            check(!refused || !isNew(outcome), "an atomic append is whole", result::toString);
+            retried |= !isNew(outcome) && all.items().get(slot).keys().idempotency() == null;
+        }
+        boolean doesRest = !refused && !retried;
+        if (doesRest) {
+            rest.judge(null, "the atomic append");
+            model.queues.settle(
+                    all.settlements(), records, all.timestampMs()); // first, so that the checks of the results see it
+        }
+        boolean letters = all.settlements().stream().anyMatch(each -> each.outcome() == Settlement.Outcome.DEAD_LETTER);
+        for (int slot = 0; slot < outcomes.size(); slot++) {
+            add(all.items().get(slot), outcomes.get(slot), letters);
+        }
+        if (doesRest) {
+            all.moves().forEach(model.cursors::move);
+        }
+    }
+
+    private static Result.Rejection refusal(Result.AppendOutcome outcome) {
+        return outcome instanceof Result.NotAppended(Result.Rejection rejection) ? rejection : null;
+    }
+
+    private static boolean isNew(Result.AppendOutcome outcome) {
+        return outcome instanceof Result.Appended batch && !batch.duplicate();
+    }
+
+    private Prospect prospect(Command.AppendItem item) throws IOException {
+        ModelLog log = model.log(item.logId());
+        Grounds grounds = model.transactions.grounds(item, log).must(!log.exists(), Reason.LOG_NOT_FOUND);
+        if (item.expectedOffset() >= 0) {
+            log.leaveHiddenEnd();
+        }
+        Long original = log.producers.original(item).orElse(null);
+        if (original != null) {
+            return new Prospect(grounds, original, true);
+        }
+
+        KeyChecks.Idempotency key = item.keys().idempotency();
+        grounds.may(key != null || item.keys().condition() != null, Reason.STALE_LOOKUP)
+                .may(key != null, Reason.TOO_MANY_KEYS);
+        KeyedBatch first = key == null ? null : keyed.get(key.id());
+        long repeats = -1;
+        if (first != null) {
+            boolean same = first.records.equals(payloads(item));
+            long slackMs = model.clocks.slackSince(first.index);
+            if (model.nowMs + slackMs < first.expiresMs) {
+                return new Prospect(grounds.must(!same, Reason.IDEMPOTENCY_CONFLICT), first.offset, true);
+            }
+            if (model.replica.timeMs() - slackMs <= first.expiresMs) {
+                grounds.may(!same, Reason.IDEMPOTENCY_CONFLICT);
+                repeats = same ? first.offset : -1;
+            }
+        }
+
+        boolean hidden = model.version() >= StateVersion.HIDDEN_RECORDS && log.stableOffset() < log.end;
+        // The writer that has made a condition on a key judges it, because the command has only a hash of the key.
+        return new Prospect(
+                grounds.and(log.producers.grounds(item))
+                        .must(log.sealed, Reason.LOG_SEALED)
+                        .must(item.writerEpoch() < log.writerEpoch, Reason.FENCED)
+                        .must(
+                                item.expectedOffset() >= 0 && (hidden || item.expectedOffset() != log.end),
+                                Reason.OFFSET_MISMATCH)
+                        .may(item.keys().condition() != null, Reason.KEY_MISMATCH),
+                repeats,
+                false);
+    }
+
+    private void judge(Command.AppendItem item, Prospect prospect, Result.AppendOutcome outcome) {
+        String subject = "the batch for " + model.log(item.logId()).name;
+        if (outcome instanceof Result.Appended batch && (batch.duplicate() || prospect.mustRepeat)) {
+            check(
+                    batch.duplicate()
+                            && batch.firstOffset() == prospect.original
+                            && batch.nextOffset() == prospect.original + item.count(),
+                    "a repeat gets the offsets of its original",
+                    () -> subject + " gets " + batch + ", expected " + prospect.original);
+        }
+        if (prospect.mustRepeat || !(outcome instanceof Result.Appended batch && batch.duplicate())) {
+            prospect.grounds.judge(model.noteRefusal(refusal(outcome)), subject);
+        }
+    }
+
+    static List<WrittenRecord> payloads(Command.AppendItem item) throws IOException {
+        return WrittenRecord.decode(
+                BatchCompression.expand(item.bytes().duplicate(), item.crc32c()).records());
+    }
+
+    /** Dead letters are copies, about which the writers of the originals were promised nothing. */
+    private void add(Command.AppendItem item, Result.AppendOutcome outcome, boolean letters) throws IOException {
+        if (!(outcome instanceof Result.Appended batch) || batch.duplicate()) {
+            return;
+        }
+        ModelLog log = model.log(item.logId());
+        model.fence(log, item.writerEpoch());
+        check(
+                batch.firstOffset() == log.end && batch.nextOffset() == log.end + item.count(),
+                "a batch gets the next offsets",
+                () -> log.name + " ends at " + log.end + ", found " + batch);
+        check(
+                batch.timestampMs() >= log.activeMs - model.clocks.slackSince(log.activeIndex)
+                        && model.mayHaveReached(batch.timestampMs(), model.index()),
+                "timestamps follow the clocks and never decrease",
+                () -> log.name + " " + batch + " at " + model.nowMs);
+        List<WrittenRecord> payloads = payloads(item);
+        for (int i = 0; i < payloads.size(); i++) {
+            var record =
+                    new ModelRecord(log, i, payloads.get(i), batch, item.bytes().remaining(), model.index());
+            if (!letters) {
+                model.promises.appending(record);
+            }
+            log.records.put(record.offset, record);
+            if (item.transactional()) {
+                model.transactions.add(item.producerId(), record);
+            }
+        }
+        log.moveEnd(batch.nextOffset());
+        log.activeMs = batch.timestampMs();
+        log.activeIndex = model.index();
+        log.producers.appended(item, batch);
+        if (item.keys().idempotency() != null) {
+            long expiresMs = batch.timestampMs() + log.settingOrDay(Setting.IDEMPOTENCY_WINDOW_MS);
+            keyed.put(
+                    item.keys().idempotency().id(),
+                    new KeyedBatch(payloads, batch.firstOffset(), expiresMs, model.index()));
+            log.mark(Feature.IDEMPOTENCY_KEY);
+        }
+        log.markIf(item.expectedOffset() >= 0, Feature.EXPECTED_OFFSET);
+        log.markIf(item.keys().condition() != null, Feature.KEY_CONDITION);
+        log.markIf(log.setting(Setting.COMPRESSION) != 0, Feature.COMPRESSION);
+        log.markIf(payloads.stream().anyMatch(WrittenRecord::expires), Feature.TIME_TO_LIVE);
+    }
+}

@@ -1,0 +1,220 @@
+package io.walnut.simulation.model;
+
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+
+/** What one log knows of its producers. See "Appending exactly once" in docs/develop/protocol.md, and "Idle producers" in the guarantees. */
+public final class ModelProducers {
+    private static final int REMEMBERED_BATCHES = 32;
+    private static final int REMEMBERED_EPOCHS = 8;
+
+    private final Model model;
+    private final ModelLog log;
+
+    /** The one that was used last comes last. */
+    private final Map<Long, Producer> byId = new LinkedHashMap<>();
+
+    private boolean hasForgotten;
+
+    private static final class Producer {
+        final List<Batch> batches = new ArrayList<>();
+        final Map<Integer, Long> recordsByEpoch = new HashMap<>();
+        int epoch;
+        long next;
+        boolean named;
+
+        /** The records since it was first opened, and those of the epoch that this has ended. */
+        long total;
+
+        long usedMs;
+        long usedIndex;
+
+        /** Whether the log may have known it before. */
+        boolean mayHaveReturned;
+
+        void begin(int newEpoch) {
+            if (next > 0) {
+                recordsByEpoch.put(epoch, next);
+            }
+            epoch = newEpoch;
+            next = 0;
+            batches.clear();
+        }
+    }
+
+    private record Batch(long sequence, int count, long offset) {}
+
+    ModelProducers(Model model, ModelLog log) {
+        this.model = model;
+        this.log = log;
+    }
+
+    public Set<Long> ids() {
+        return Set.copyOf(byId.keySet());
+    }
+
+    /** Returns the offset of the batch that an item repeats. */
+    Optional<Long> original(Command.AppendItem item) {
+        Producer known = byId.get(item.producerId());
+        return known == null || known.epoch != item.producerEpoch()
+                ? Optional.empty()
+                : known.batches.stream()
+                        .filter(batch -> batch.sequence == item.sequence() && batch.count == item.count())
+                        .map(Batch::offset)
+                        .filter(offset -> !item.transactional() || log.records.get(offset).open)
+                        .findAny();
+    }
+
+    /** For an item that repeats nothing. */
+    Grounds grounds(Command.AppendItem item) {
+        Producer known = byId.get(item.producerId());
+        if (known == null) {
+            boolean anySequence =
+                    item.expectedOffset() == Command.ANY_SEQUENCE && model.version() >= StateVersion.ANY_SEQUENCE;
+            return new Grounds()
+                    .must(item.producerId() != 0 && item.sequence() != 0 && !anySequence, Reason.OUT_OF_SEQUENCE)
+                    .may(item.producerId() != 0 && hasForgotten, Reason.OUT_OF_SEQUENCE);
+        }
+        return new Grounds()
+                .must(item.producerEpoch() < known.epoch, Reason.FENCED)
+                .must(
+                        item.sequence() != (item.producerEpoch() == known.epoch ? known.next : 0),
+                        Reason.OUT_OF_SEQUENCE);
+    }
+
+    void appended(Command.AppendItem item, Result.Appended batch) {
+        if (item.producerId() != 0) {
+            Producer producer = use(item.producerId(), item.producerEpoch());
+            if (producer.epoch != item.producerEpoch()) {
+                producer.begin(item.producerEpoch());
+            }
+            producer.batches.add(new Batch(item.sequence(), item.count(), batch.firstOffset()));
+            if (producer.batches.size() > REMEMBERED_BATCHES) {
+                producer.batches.removeFirst();
+            }
+            producer.next = item.sequence() + item.count();
+            producer.total += item.count();
+            producer.usedMs = batch.timestampMs();
+            producer.usedIndex = model.index();
+            evict();
+        }
+    }
+
+    private Producer use(long id, int epoch) {
+        Producer producer = byId.remove(id);
+        if (producer == null) {
+            producer = new Producer();
+            producer.epoch = epoch;
+            producer.mayHaveReturned = hasForgotten;
+        }
+        byId.put(id, producer);
+        return producer;
+    }
+
+    Grounds grounds(Command.OpenProducer open) {
+        Producer known = byId.get(open.producerId());
+        return new Grounds()
+                .must(!log.exists(), Reason.LOG_NOT_FOUND)
+                .must(
+                        !open.remove()
+                                && open.epoch() != 0
+                                && known != null
+                                && (known.epoch > open.epoch() || (known.epoch == open.epoch() && known.next > 0)),
+                        Reason.FENCED);
+    }
+
+    void open(Command.OpenProducer open, Result.Opened result) {
+        log.mark(Feature.NAMED_PRODUCER);
+        if (open.remove()) {
+            if (byId.containsKey(open.producerId()) && byId.get(open.producerId()).named) {
+                Producer producer = use(open.producerId(), 0);
+                producer.named = false;
+                producer.begin(producer.epoch + 1);
+                evict();
+            }
+            return;
+        }
+        Producer producer = use(open.producerId(), 0);
+        producer.total = producer.named ? producer.total : producer.next;
+        producer.named = true;
+        producer.begin(open.epoch() == 0 ? producer.epoch + 1 : open.epoch());
+        check(
+                result.equals(new Result.Opened(producer.epoch, producer.total)),
+                "a named producer resumes exactly",
+                () -> result + ", expected epoch " + producer.epoch + " and " + producer.total + " records");
+    }
+
+    Grounds grounds(Command.ResolveProducer resolve) {
+        Producer known = byId.get(resolve.producerId());
+        boolean forgettable = known == null
+                ? hasForgotten
+                : known.mayHaveReturned
+                        || known.recordsByEpoch.size() >= REMEMBERED_EPOCHS
+                        || model.upgradedIndex > log.createdIndex;
+        return new Grounds().must(!log.exists(), Reason.LOG_NOT_FOUND).may(forgettable, Reason.OUT_OF_SEQUENCE);
+    }
+
+    /** The result is null if the log no longer knows the epoch. It ends the epoch all the same. */
+    void resolve(Command.ResolveProducer resolve, Result.Opened result) {
+        if (result == null
+                && (!log.exists()
+                        || model.replica.producer(log.id, resolve.producerId()).isEmpty())) {
+            return;
+        }
+        Producer producer = use(resolve.producerId(), resolve.epoch());
+        if (producer.epoch <= resolve.epoch()) {
+            producer.begin(resolve.epoch() + 1);
+        }
+        long records = producer.recordsByEpoch.getOrDefault(resolve.epoch(), 0L);
+        check(
+                result == null || result.appended() == records,
+                "resolve tells the outcome",
+                () -> result + ", expected " + records + " records");
+        evict();
+    }
+
+    void forget(Command.ForgetProducers forget) {
+        judgeForgotten(id -> {
+            Producer producer = byId.get(id);
+            return producer.usedMs + forget.idleMs() <= model.nowMs + model.clocks.slackSince(producer.usedIndex)
+                    && !model.transactions.hasJoined(id, log);
+        });
+        log.mark(Feature.IDLE_PRODUCER);
+    }
+
+    private void evict() {
+        if (byId.size() > model.maxProducers) {
+            List<Long> unnamed =
+                    byId.keySet().stream().filter(id -> !byId.get(id).named).toList();
+            if (unnamed.size() > model.maxProducers) {
+                byId.remove(unnamed.getFirst());
+                hasForgotten = true;
+            }
+        }
+    }
+
+    private void judgeForgotten(Predicate<Long> isIdle) {
+        for (long id : List.copyOf(byId.keySet())) {
+            if (model.replica.producer(log.id, id).isEmpty()) {
+                check(
+                        !byId.get(id).named && isIdle.test(id),
+                        "a log forgets only idle producers",
+                        () -> log.name + " has forgotten producer " + id);
+                byId.remove(id);
+                hasForgotten = true;
+            }
+        }
+    }
+}

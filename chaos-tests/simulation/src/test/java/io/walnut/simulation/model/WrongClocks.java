@@ -1,0 +1,94 @@
+package io.walnut.simulation.model;
+
+import java.util.ArrayList;
+import java.util.List;
+
+/** How far wrong clocks may have moved a time. See "Clocks" in docs/start/guarantees.md. */
+public final class WrongClocks {
+    /** A leader keeps its own clock up to this difference from the median. */
+    private static final long TOLERATED_MS = 5000;
+
+    // After this much time and this many entries, no command with a wrong time is still on its way.
+    private static final long SETTLE_MS = 10_000;
+    private static final long SETTLE_ENTRIES = 10;
+
+    private final List<Fault> faults = new ArrayList<>();
+
+    private static final class Fault {
+        final long errorMs;
+        boolean harmful;
+        long endedMs = ModelRecord.NEVER;
+        long endedIndex;
+        long settledIndex = ModelRecord.NEVER;
+
+        Fault(long errorMs, boolean harmful) {
+            this.errorMs = errorMs;
+            this.harmful = harmful;
+        }
+
+        boolean lasts() {
+            return endedMs == ModelRecord.NEVER;
+        }
+    }
+
+    /** Notes a fault. It is outvoted if only one clock is wrong, and all members are connected. */
+    public void goWrong(long errorMs, boolean outvoted) {
+        boolean overlaps = faults.stream().anyMatch(Fault::lasts);
+        faults.add(new Fault(errorMs, !outvoted || Math.abs(errorMs) <= TOLERATED_MS));
+        if (overlaps) {
+            loseMajority();
+        }
+    }
+
+    /** From now on, the right clocks may no longer outvote a wrong one. */
+    public void loseMajority() {
+        faults.stream().filter(Fault::lasts).forEach(fault -> fault.harmful = true);
+    }
+
+    public void goRight(long nowMs, long index) {
+        faults.stream().filter(Fault::lasts).forEach(fault -> {
+            fault.endedMs = nowMs;
+            fault.endedIndex = index;
+        });
+    }
+
+    /** A rewind can be undone until the clocks have caught up with the time that was ahead. */
+    void committed(long index, long nowMs) {
+        for (Fault fault : faults) {
+            if (!fault.lasts()
+                    && nowMs >= fault.endedMs + Math.max(0, fault.errorMs) + SETTLE_MS
+                    && index >= fault.endedIndex + SETTLE_ENTRIES) {
+                fault.settledIndex = Math.min(fault.settledIndex, index);
+            }
+        }
+    }
+
+    /** Returns by how many milliseconds a span of time that began at the entry with this index may be misjudged. */
+    public long slackSince(long index) {
+        long slackMs = 0;
+        for (Fault fault : faults) {
+            slackMs += fault.harmful && fault.settledIndex >= index ? 2 * Math.abs(fault.errorMs) : 0;
+        }
+        return slackMs;
+    }
+
+    /** Returns the slack for a span that may have begun at any time. */
+    public long totalSlack() {
+        return slackSince(-1);
+    }
+
+    /** Returns whether the clock of some node is wrong. */
+    public boolean isAnyWrong() {
+        return faults.stream().anyMatch(Fault::lasts);
+    }
+
+    /** Takes over the faults of a cluster whose first entries this one has. */
+    void inherit(WrongClocks past, long entries, long nowMs) {
+        for (Fault old : past.faults) {
+            var fault = new Fault(old.errorMs, old.harmful);
+            fault.endedMs = old.lasts() ? nowMs : old.endedMs;
+            fault.endedIndex = old.lasts() ? entries : Math.min(old.endedIndex, entries);
+            faults.add(fault);
+        }
+    }
+}

@@ -1,0 +1,298 @@
+package io.walnut.simulation.workload;
+
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.Consistency;
+import io.walnut.node.service.CursorUpdate;
+import io.walnut.node.service.JobOperations;
+import io.walnut.node.service.NewBatch;
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.OffsetSpec;
+import io.walnut.node.service.QueueOperations;
+import io.walnut.node.service.ReadFilter;
+import io.walnut.node.service.ReadSpec;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.simulation.model.ReadCheck;
+import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.KeyChecks;
+import io.walnut.wal.logs.command.Settlement;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.ExecutionException;
+import java.util.random.RandomGenerator;
+import java.util.zip.CRC32C;
+
+/** Requests that break a documented limit or are malformed. Each must get its error, and append nothing. */
+public final class BadRequests implements Activity {
+    private static final String LOG = "a";
+
+    private final Scene scene;
+    private final SimulatedClient client;
+    private final List<BadRequest> all = new ArrayList<>();
+
+    private interface Sender {
+        Object send(NodeService service, CallContext call) throws Exception;
+    }
+
+    private record BadRequest(String what, Code code, Sender sender) {}
+
+    public BadRequests(Scene scene) {
+        this.scene = scene;
+        this.client = new SimulatedClient(scene, "The careless client");
+        addLogs();
+        addAppends();
+        addCursors();
+        addQueues();
+    }
+
+    @Override
+    public List<Event> events() {
+        return List.of(client.event(1, random -> send(Scene.pick(random, all))));
+    }
+
+    @Override
+    public void afterQuietWeek(RandomGenerator random) {
+        client.start(random, _ -> {
+            for (BadRequest request : scene.model.find(LOG).isPresent() ? all : List.<BadRequest>of()) {
+                send(request);
+            }
+        });
+    }
+
+    private void invalid(String what, Sender sender) {
+        all.add(new BadRequest(what, Code.INVALID_ARGUMENT, sender));
+    }
+
+    private void addLogs() {
+        invalid("an empty name", (service, call) -> service.logs().create(call, "", Map.of(), false));
+        invalid("a long name", (service, call) -> service.logs().create(call, "n".repeat(256), Map.of(), false));
+        invalid(
+                "an unknown compression",
+                (service, call) -> service.logs().create(call, "bad", Map.of(Setting.COMPRESSION, 9L), false));
+        invalid(
+                "a negative limit",
+                (service, call) -> service.logs().alter(call, LOG, Command.ANY_LOG, Map.of(Setting.MAX_BYTES, -1L)));
+        invalid("the writer epoch 0", (service, call) -> service.logs().fence(call, LOG, Command.ANY_LOG, 0));
+        invalid("a negative offset", (service, call) -> service.logs().trim(call, LOG, Command.ANY_LOG, -2));
+        invalid("a filter with 17 headers", (service, call) -> {
+            var filter = new ReadFilter(
+                    null, null, Collections.nCopies(17, new ReadFilter.RequiredHeader("h", ByteBuffer.allocate(0))));
+            var spec = new ReadSpec(
+                    LOG,
+                    Command.ANY_LOG,
+                    scene.model.find(LOG).map(log -> log.end).orElse(0L),
+                    Consistency.LINEARIZABLE,
+                    null,
+                    filter,
+                    true);
+            service.reads().read(call, spec, 1, 0, new Scan(new ReadCheck(scene.model), 0, 1));
+            return null;
+        });
+        invalid(
+                "an empty transactional id",
+                (service, call) -> service.transactions().init(call, "", 1000, null));
+        invalid(
+                "a transaction without a timeout",
+                (service, call) -> service.transactions().init(call, "bad", 0, null));
+    }
+
+    private void addAppends() {
+        invalid("a wrong count", (service, call) -> append(service, call, raw(fresh().records(), 2)));
+        invalid("no records", (service, call) -> append(service, call, raw(ByteBuffer.allocate(0), 0)));
+        invalid(
+                "a malformed batch",
+                (service, call) -> append(service, call, raw(ByteBuffer.wrap(new byte[] {10, 9, 1}), 1)));
+        invalid(
+                "a negative sequence",
+                (service, call) -> append(service, call, fresh(new NewBatch.Stamp(7, 1, -1, OptionalLong.empty()))));
+        invalid(
+                "the producer id 0",
+                (service, call) -> append(service, call, fresh(new NewBatch.Stamp(0, 1, 0, OptionalLong.empty()))));
+        invalid("a long idempotency key", (service, call) -> append(service, call, keyed("k".repeat(256))));
+        invalid(
+                "an idempotency key in a stream",
+                (service, call) -> service.appends()
+                        .openSequence(call, () -> {}, () -> false)
+                        .append(keyed("k"))
+                        .get());
+        invalid("an empty atomic append", (service, call) -> service.appends().appendAll(call, List.of(), List.of()));
+        invalid(
+                "an atomic append with a stamp in one batch",
+                (service, call) -> service.appends()
+                        .appendAll(
+                                call,
+                                List.of(fresh(new NewBatch.Stamp(7, 1, 0, OptionalLong.empty())), forOtherLog()),
+                                List.of()));
+        invalid(
+                "an atomic append with a key in one batch",
+                (service, call) -> service.appends().appendAll(call, List.of(keyed("k"), forOtherLog()), List.of()));
+        invalid(
+                "a producer without an id",
+                (service, call) -> service.producers().open(call, LOG, Command.ANY_LOG, 0, 0, false));
+        invalid(
+                "a negative epoch",
+                (service, call) -> service.producers().open(call, LOG, Command.ANY_LOG, 7, -1, false));
+        invalid(
+                "a stamp without an id",
+                (service, call) ->
+                        service.producers().resolve(call, LOG, new NewBatch.Stamp(0, 1, 0, OptionalLong.empty())));
+        invalid(
+                "the last epoch",
+                (service, call) ->
+                        service.producers().resolve(call, LOG, new NewBatch.Stamp(7, -1, 0, OptionalLong.empty())));
+        all.add(new BadRequest("a wrong checksum", Code.CHECKSUM_MISMATCH, (service, call) -> {
+            NewBatch good = fresh();
+            return append(
+                    service,
+                    call,
+                    new NewBatch(
+                            LOG,
+                            good.records(),
+                            1,
+                            good.crc32c() + 1,
+                            null,
+                            OptionalLong.empty(),
+                            good.writerEpoch(),
+                            ""));
+        }));
+        all.add(new BadRequest(
+                "4,097 moves",
+                Code.RECORD_TOO_LARGE,
+                (service, call) ->
+                        service.appends().appendAll(call, List.of(), Collections.nCopies(4097, move("c", 0, 0)))));
+    }
+
+    private void addCursors() {
+        invalid(
+                "a cursor without a name",
+                (service, call) -> service.cursors().commit(call, Command.ANY_LOG, move("", 0, 0)));
+        invalid(
+                "a negative cursor",
+                (service, call) -> service.cursors().commit(call, Command.ANY_LOG, move("c", -2, 0)));
+        invalid(
+                "a negative lease epoch",
+                (service, call) -> service.cursors().commit(call, Command.ANY_LOG, move("c", 0, -1)));
+        invalid(
+                "a lease without an owner",
+                (service, call) -> service.cursors().lease(call, LOG, Command.ANY_LOG, "c", "", 1000, 0));
+        invalid(
+                "a negative lease",
+                (service, call) -> service.cursors().lease(call, LOG, Command.ANY_LOG, "c", "me", -1, 0));
+    }
+
+    private void addQueues() {
+        var none = OptionalLong.empty();
+        invalid(
+                "a queue without attempts",
+                (service, call) -> service.queues()
+                        .configure(
+                                call,
+                                LOG,
+                                "bad",
+                                new QueueOperations.Changes(none, OptionalLong.of(0), none, none, Optional.of("")),
+                                OffsetSpec.START));
+        invalid(
+                "a queue with the name of a Kafka group",
+                (service, call) -> service.queues()
+                        .configure(call, LOG, "kafka/g", QueueOperations.Changes.NONE, OffsetSpec.START));
+        invalid(
+                "a take of no jobs",
+                (service, call) -> service.jobs().take(call, LOG, "bad", new JobOperations.Demand(0, 1, 1, 0)));
+        invalid(
+                "a take of 1,001 jobs",
+                (service, call) -> service.jobs().take(call, LOG, "bad", new JobOperations.Demand(1001, 1, 1, 0)));
+        invalid(
+                "a lock of no time",
+                (service, call) -> service.jobs().take(call, LOG, "bad", new JobOperations.Demand(1, 1, 0, 0)));
+        invalid(
+                "a wait of an hour",
+                (service, call) -> service.jobs()
+                        .take(
+                                call,
+                                LOG,
+                                "bad",
+                                new JobOperations.Demand(1, 1, 1, 0),
+                                Duration.ofHours(1),
+                                () -> false));
+        invalid("no receipts", (service, call) -> service.jobs().settle(call, LOG, "bad", List.of(), List.of()));
+        invalid(
+                "a malformed receipt",
+                (service, call) -> service.jobs()
+                        .settle(
+                                call,
+                                LOG,
+                                "bad",
+                                List.of(new JobOperations.Answer("?", Settlement.Outcome.ACK, 0, "")),
+                                List.of()));
+        all.add(new BadRequest(
+                "a missing queue",
+                Code.QUEUE_NOT_FOUND,
+                (service, call) -> service.jobs().take(call, LOG, "bad", new JobOperations.Demand(1, 1, 1, 0))));
+    }
+
+    private void send(BadRequest request) throws Exception {
+        client.say("sends " + request.what);
+        Reasons reasons = scene.reasons()
+                .log(LOG)
+                .may(Code.OFFSET_BEYOND_END, () -> scene.model.named(LOG).count() > 1)
+                .may(Code.OVERLOADED, LOG, log -> log.hasQuota());
+        client.call(reasons, (node, call) -> {
+            try {
+                Object answer = request.sender.send(node.service(), call);
+                check(node.hasCrashed(), "what must be refused is refused", () -> request.what + " gets " + answer);
+            } catch (ServiceException | ExecutionException e) {
+                if (ServiceException.from(e).code() != request.code) {
+                    throw e;
+                }
+            }
+            return null;
+        });
+    }
+
+    private static Object append(NodeService service, CallContext call, NewBatch batch) throws Exception {
+        return service.appends().append(call, batch).get();
+    }
+
+    private static CursorUpdate move(String cursor, long offset, long leaseEpoch) {
+        return new CursorUpdate(LOG, cursor, offset, OptionalLong.empty(), leaseEpoch);
+    }
+
+    private NewBatch fresh() {
+        return fresh(null);
+    }
+
+    private NewBatch fresh(NewBatch.Stamp stamp) {
+        return client.batch(LOG, refusedRecord(), stamp, OptionalLong.empty());
+    }
+
+    private NewBatch keyed(String idempotencyKey) {
+        return fresh().withKeys(new NewBatch.Keys(idempotencyKey, null, KeyChecks.ABSENT));
+    }
+
+    private NewBatch forOtherLog() {
+        return client.batch("b", refusedRecord(), null, OptionalLong.empty());
+    }
+
+    private List<WrittenRecord> refusedRecord() {
+        List<WrittenRecord> records = List.of(new WrittenRecord("k", scene.newValue()));
+        scene.model.promises.refused(records);
+        return records;
+    }
+
+    private NewBatch raw(ByteBuffer bytes, int count) {
+        var crc = new CRC32C();
+        crc.update(bytes.duplicate());
+        return new NewBatch(
+                LOG, bytes, count, (int) crc.getValue(), null, OptionalLong.empty(), fresh().writerEpoch(), "");
+    }
+}

@@ -1,0 +1,73 @@
+package io.walnut.simulation.workload;
+
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.wal.logs.LogInfo;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+
+/**
+ * The reasons for which a node may refuse one call before it writes a command, as conditions on the model. The model judges the refusals of
+ * commands, and {@link Troubles} knows those that faults cause.
+ */
+public final class Reasons {
+    final List<Reason> all = new ArrayList<>();
+    private final Model model;
+
+    /** @param compels whether the call must fail if the condition holds from its start to its end */
+    record Reason(Code code, BooleanSupplier condition, boolean compels) {}
+
+    Reasons(Model model) {
+        this.model = model;
+    }
+
+    public Reasons may(Code code, BooleanSupplier condition) {
+        all.add(new Reason(code, condition, false));
+        return this;
+    }
+
+    public Reasons must(Code code, BooleanSupplier condition) {
+        all.add(new Reason(code, condition, true));
+        return this;
+    }
+
+    /** For a condition on the log that has a name at the moment. */
+    public Reasons may(Code code, String log, Predicate<ModelLog> condition) {
+        return may(code, () -> model.find(log).filter(condition).isPresent());
+    }
+
+    public Reasons must(Code code, String log, Predicate<ModelLog> condition) {
+        return must(code, () -> model.find(log).filter(condition).isPresent());
+    }
+
+    /** The call needs a log of this name. */
+    public Reasons log(String name) {
+        return may(Code.LOG_NOT_FOUND, () -> model.find(name).isEmpty());
+    }
+
+    /** The call needs exactly this log. */
+    public Reasons log(LogInfo log) {
+        return must(Code.LOG_NOT_FOUND, () -> !model.log(log.id()).exists());
+    }
+
+    /** The call needs a log or a topic of this name, and may fail if one of the partitions is deleted meanwhile. */
+    public Reasons logOrTopic(String name) {
+        List<ModelLog> before = model.logsOf(name);
+        return may(
+                Code.LOG_NOT_FOUND,
+                () -> model.logsOf(name).isEmpty() || !before.stream().allMatch(ModelLog::exists));
+    }
+
+    /** The call names an offset that readers must be able to reach. */
+    public Reasons readable(String log, long offset) {
+        return must(Code.OFFSET_BEYOND_END, log, found -> offset > found.stableOffset());
+    }
+
+    public Reasons and(Reasons other) {
+        all.addAll(other.all);
+        return this;
+    }
+}

@@ -1,0 +1,94 @@
+package io.walnut.simulation.workload;
+
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.wal.logs.Result;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/** Notes which reasons hold while a node works on a call, and judges its answer by them. */
+final class WatchedCall implements AutoCloseable {
+    /** A node that lags must ask the leader before it gives these answers. */
+    private static final Set<Code> CONFIRMED =
+            EnumSet.of(Code.LOG_NOT_FOUND, Code.OFFSET_BEYOND_END, Code.QUEUE_NOT_FOUND);
+
+    private final Scene scene;
+    private final Reasons reasons;
+    private final String caller;
+    private final long startIndex;
+    private final long startNanos;
+    private final boolean lags;
+    private final boolean leads;
+    private final Set<Code> possible = EnumSet.noneOf(Code.class);
+    private final List<Reasons.Reason> compelling;
+    private final Runnable stop;
+
+    WatchedCall(Scene scene, SimulatedNode.Running node, String caller, Reasons reasons) {
+        this.scene = scene;
+        this.reasons = reasons;
+        this.caller = caller;
+        this.startIndex = scene.model.index();
+        this.startNanos = scene.scheduler.nanoTime();
+        this.lags = node.member().appliedIndex() < startIndex;
+        this.leads = scene.group.leader().filter(node.node()::equals).isPresent();
+        this.compelling = new ArrayList<>(
+                reasons.all.stream().filter(Reasons.Reason::compels).toList());
+        this.stop = scene.model.watch(this::look);
+        look();
+    }
+
+    private void look() {
+        scene.troubles.look();
+        for (Reasons.Reason reason : reasons.all) {
+            if (reason.condition().getAsBoolean()) {
+                possible.add(reason.code());
+            } else {
+                compelling.remove(reason);
+            }
+        }
+    }
+
+    void succeeded() {
+        look();
+        check(
+                compelling.isEmpty() || lags,
+                "what must be refused is refused",
+                () -> caller + " succeeds, expected " + compelling.getFirst().code());
+    }
+
+    void failed(ServiceException failure) {
+        look();
+        Code code = failure.code();
+        boolean outdated =
+                lags && !CONFIRMED.contains(code) && reasons.all.stream().anyMatch(reason -> reason.code() == code);
+        check(
+                possible.contains(code)
+                        || outdated
+                        || (code == Code.NOT_LEADER && !leads)
+                        || isFromState(failure)
+                        || scene.troubles.explain(code, startNanos),
+                "each refusal has a reason",
+                () -> caller + " gets " + code + ": " + failure.getMessage());
+    }
+
+    /** The model cannot judge a condition on a key, so the caller has to. */
+    private boolean isFromState(ServiceException failure) {
+        return failure instanceof ServiceException.Rejected rejected
+                && rejected.reason != Result.Reason.KEY_MISMATCH
+                && scene.model.hasRefused(rejected.reason, startIndex)
+                && (rejected.reason.name().equals(failure.code().name())
+                        || Stream.of(Code.values())
+                                .noneMatch(code -> code.name().equals(rejected.reason.name())));
+    }
+
+    @Override
+    public void close() {
+        stop.run();
+    }
+}
