@@ -23,10 +23,12 @@ import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
+@Tag("full")
 class AppenderTest {
     private static final AppenderOptions SMALL = AppenderOptions.defaults().withBatchBytes(64);
     private static final AppenderOptions ONE_IN_FLIGHT =

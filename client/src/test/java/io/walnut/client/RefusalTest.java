@@ -26,11 +26,13 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** A call that ran into its deadline would fail with another type than these tests expect. */
+@Tag("full")
 class RefusalTest {
     private static final Record RECORD = Record.of("r".getBytes(UTF_8));
     private static final List<String> ALL = List.of("n1:7420", "n2:7420", "n3:7420");

@@ -20,9 +20,11 @@ import java.util.Collections;
 import java.util.Enumeration;
 import java.util.List;
 import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A service that is packed into one jar may have lost any of gRPC's files in META-INF/services. */
+@Tag("full")
 class SingleJarTest {
     /** Runs in the class loader that lacks those files. */
     public static final class Service implements UnaryOperator<String> {

@@ -24,6 +24,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** What the chart renders for Kafka clients. No test connects to any of the addresses. */
+@Tag("full")
 class ChartKafkaTest {
     private static final String EXTERNAL = "external: {enabled: true}, kafka: {enabled: true}";
 
@@ -52,7 +53,6 @@ class ChartKafkaTest {
     }
 
     @ParameterizedTest
-    @Tag("full")
     @CsvSource({
         "NodePort, '', 192.0.2.7:30025, nodePort,",
         "NodePort, k8s.example.com, k8s.example.com:30025, nodePort, dnsNames",

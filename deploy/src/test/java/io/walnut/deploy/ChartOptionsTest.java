@@ -24,6 +24,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** What the chart renders for scaling, monitoring, cert-manager and the network. Helm-java renders no hooks. */
+@Tag("full")
 class ChartOptionsTest {
     private static final Path CHART = Path.of("helm", "walnut").toAbsolutePath();
     private static final String ISSUER = "tls: {issuerRef: {name: ca, kind: ClusterIssuer}}\n";
@@ -61,7 +62,6 @@ class ChartOptionsTest {
     }
 
     @Test
-    @Tag("full")
     void theHookChecksTheRolloutExactlyWhenThePodsChange() throws Exception {
         Path chart = chartWithoutHookAnnotations();
         JsonNode installed =
@@ -88,7 +88,6 @@ class ChartOptionsTest {
     }
 
     @Test
-    @Tag("full")
     void theTemplateAndTheHookAcceptTheSameRisk() throws Exception {
         Path chart = chartWithoutHookAnnotations();
         JsonNode installed = named(render(chart, ISSUER), "ConfigMap", "walnut-members");

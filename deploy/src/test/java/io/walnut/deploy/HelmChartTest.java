@@ -15,12 +15,14 @@ import com.marcnuri.helm.TemplateCommand;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The chart as Helm itself lints and renders it. */
+@Tag("full")
 class HelmChartTest {
     private static final Path CHART = Path.of("helm", "walnut").toAbsolutePath();
 

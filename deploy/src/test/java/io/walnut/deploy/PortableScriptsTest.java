@@ -25,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * macOS has bash 3.2 and BSD tools. A later bash cannot be told to reject later syntax, so these tests look for it in every script
  * of the repository.
  */
+@Tag("full")
 class PortableScriptsTest {
     private static final Pattern LATER_BASH = anyOf(
             "\\[\\[.* [!=]?= [^ ]*[@?*+!]\\(", // extended patterns without extglob
@@ -133,7 +134,6 @@ class PortableScriptsTest {
     }
 
     @Test
-    @Tag("full")
     void shellCheckHasNoWarnings() throws Exception {
         if (Shell.run(Map.of(), "", List.of("sh", "-c", "command -v shellcheck"))
                         .exitCode()

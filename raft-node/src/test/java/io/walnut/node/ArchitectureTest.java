@@ -16,6 +16,7 @@ import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import io.walnut.node.append.CommandLog;
@@ -32,6 +33,7 @@ import java.util.regex.Pattern;
 import org.apache.ratis.client.RaftClient;
 
 /** What this module's packages may know of. */
+@ArchTag("full")
 @AnalyzeClasses(
         packages = {"io.walnut.node", "org.apache.ratis.server.impl"},
         importOptions = {ImportOption.DoNotIncludeTests.class, ImportOption.DoNotIncludeJars.class})

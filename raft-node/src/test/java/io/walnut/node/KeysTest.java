@@ -28,10 +28,12 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Idempotency keys, gets and conditions on keys, from the Java client to a cluster. */
+@Tag("full")
 class KeysTest {
     private static final LogSettings COMPACTED = LogSettings.KEEP_ALL.withCompactByKey(true);
 

@@ -27,10 +27,12 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What a service can ask of a log besides appending and reading, from the Java client to a node. */
+@Tag("full")
 class NamedLogsTest {
     private static final Record RECORD = Record.of("value".getBytes(UTF_8));
 

@@ -10,6 +10,7 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import io.walnut.wal.internal.engine.Engine;
@@ -17,6 +18,7 @@ import io.walnut.wal.internal.engine.Scrubber;
 import io.walnut.wal.tool.SegmentFile;
 
 /** Which package may depend on which. */
+@ArchTag("full")
 @AnalyzeClasses(packages = "io.walnut", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
     private static final String API = "io.walnut.wal";

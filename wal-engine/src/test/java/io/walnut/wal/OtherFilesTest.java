@@ -9,10 +9,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Adopted paths may be symbolic links or lie in an archive. */
+@Tag("full")
 class OtherFilesTest {
     @TempDir
     Path directory;

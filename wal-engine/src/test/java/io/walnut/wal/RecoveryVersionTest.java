@@ -9,11 +9,13 @@ import java.nio.ByteOrder;
 import java.util.Map;
 import java.util.Objects;
 import java.util.zip.CRC32C;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Files of a version that this program does not know are neither torn nor corrupt: the open is refused and nothing is changed. */
+@Tag("full")
 class RecoveryVersionTest {
     private static final String SEALED = "00000000000000000000.seg";
     private static final String TAIL = "00000000000000000001.seg";

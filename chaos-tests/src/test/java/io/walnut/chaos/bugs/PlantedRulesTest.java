@@ -20,12 +20,14 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jboss.byteman.check.RuleCheck;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** The rules fit the code as it is now; and a bug that is not found, or never reached, is told from one that is. */
+@Tag("full")
 class PlantedRulesTest {
     private static final Duration AT_MOST = Duration.ofMinutes(4);
     private static final Suite JUDGE =

@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.chaos.history.Operation;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The linear check and the search know nothing of each other, and say the same. */
+@Tag("full")
 class CheckersAgreeTest {
     private static final int HISTORIES = Integer.getInteger("walnut.histories", 20_000);
     private static final long SEED = Long.getLong("walnut.seed", 1);

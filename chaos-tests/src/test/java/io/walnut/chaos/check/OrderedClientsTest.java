@@ -14,9 +14,11 @@ import io.walnut.chaos.history.Outcome;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A client with many batches in flight was promised their order, which real time does not tell: they overlap. */
+@Tag("full")
 class OrderedClientsTest {
     private static final int HISTORIES = Integer.getInteger("walnut.histories", 10_000);
     private static final long SEED = Long.getLong("walnut.seed", 1);

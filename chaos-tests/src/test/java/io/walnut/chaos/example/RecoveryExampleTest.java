@@ -17,10 +17,12 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
 import java.util.concurrent.Future;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
 /** The manual shows the body of each test. They share a cluster. */
+@Tag("full")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @WalnutCluster(nodes = 3, config = "raft.election-timeout=2s")
 class RecoveryExampleTest {

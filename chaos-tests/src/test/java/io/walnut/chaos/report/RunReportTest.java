@@ -32,6 +32,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.regex.Pattern;
 import javax.xml.parsers.DocumentBuilderFactory;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.w3c.dom.Document;
@@ -39,6 +40,7 @@ import org.w3c.dom.NodeList;
 import org.xml.sax.InputSource;
 
 /** {@code -Dwalnut.pages=DIR} leaves the pages there, to be looked at. */
+@Tag("full")
 class RunReportTest {
     private static final long MS = 1_000_000;
     private static final List<Nemesis.Injected> FAULTS = List.of(

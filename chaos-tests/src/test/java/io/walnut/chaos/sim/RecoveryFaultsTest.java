@@ -34,12 +34,14 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Crashes, lost answers, full disks and skipped time, as real clients see them. The tests share a cluster. */
+@Tag("full")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @WalnutCluster(nodes = 3, config = "raft.election-timeout=2s")
 class RecoveryFaultsTest {

@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.TestInstance;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What can be done to a cluster in one process, as its clients see it. One cluster for all, healed after each. */
+@Tag("full")
 @TestInstance(Lifecycle.PER_CLASS)
 @WalnutCluster(nodes = 3, seed = 11)
 class SimClusterTest {

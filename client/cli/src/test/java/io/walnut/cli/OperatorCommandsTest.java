@@ -35,6 +35,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** {@code context}, {@code explain} and {@code bench e2e}. */
+@Tag("full")
 class OperatorCommandsTest {
     @TempDir
     Path directory = Path.of("");

@@ -20,10 +20,12 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The cleaner and the command line on one node, whose log has a transactional producer. */
+@Tag("full")
 class AbortedRecordsTest {
     private static final ProducerEpoch PRODUCER = new ProducerEpoch(7, 0);
     private static final int LARGE_BYTES = 100_000;

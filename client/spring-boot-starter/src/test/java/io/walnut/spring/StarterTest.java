@@ -16,6 +16,7 @@ import io.walnut.client.Worker;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.springframework.beans.factory.ObjectProvider;
@@ -33,6 +34,7 @@ import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 
 /** Spring Boot applications against real nodes. With two nodes, stopping one takes the majority away. */
+@Tag("full")
 @WalnutCluster(nodes = 2)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class StarterTest {

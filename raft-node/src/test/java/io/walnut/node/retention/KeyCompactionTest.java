@@ -37,12 +37,14 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compactions and pages of one log, compared with a list of everything that was appended. */
+@Tag("full")
 class KeyCompactionTest {
     private static final long KEEP_DELETES_MS = 50;
 

@@ -13,12 +13,14 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Copies of a cluster's data directories use its folder in the store. */
+@Tag("full")
 @ParameterizedClass
 @ValueSource(ints = {StateVersion.ARCHIVE, StateVersion.LINEAGE})
 class CopiedClusterTest {

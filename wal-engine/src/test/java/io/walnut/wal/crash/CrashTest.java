@@ -16,18 +16,25 @@ import org.junit.jupiter.params.provider.EnumSource;
 @ExtendWith(QuietLog.class)
 class CrashTest {
     private static final long FIRST_SEED = Long.getLong("walnut.seed", 1);
-    private static final long IMAGES_IN_EVERY_BUILD = 20_000;
+    private static final long IMAGES_IN_THE_FULL_PROFILE = 20_000;
     private static final int SEEDS_TO_FIND_A_BUG = 10;
     private static final long IMAGES_IN_THE_SLOW_PROFILE = Long.getLong("walnut.images", 1_000_000);
 
     @Test
-    void nothingAcknowledgedIsLostAndNothingIsInventedWhereverItCrashes() throws Exception {
-        crash(IMAGES_IN_EVERY_BUILD);
+    void aFewThousandCrashesLoseNothing() throws Exception {
+        crash(IMAGES_IN_THE_FULL_PROFILE / 10);
     }
 
     @Test
+    @Tag("full")
+    void nothingAcknowledgedIsLostAndNothingIsInventedWhereverItCrashes() throws Exception {
+        crash(IMAGES_IN_THE_FULL_PROFILE);
+    }
+
+    @Test
+    @Tag("full")
     void theSameHoldsWithSeveralWritesInFlightInAnyOrder() throws Exception {
-        crashInFlight(IMAGES_IN_EVERY_BUILD / 2);
+        crashInFlight(IMAGES_IN_THE_FULL_PROFILE / 2);
     }
 
     @Test
@@ -96,6 +103,7 @@ class CrashTest {
     }
 
     @ParameterizedTest
+    @Tag("full")
     @EnumSource
     void theHarnessFindsAPlantedBug(BrokenStorage.Bug bug) throws Exception {
         int violations = 0;

@@ -29,12 +29,14 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Crashes of a log with its real threads. Before every storage operation, the test records what the disk may hold and what was
  * acknowledged, and the log continues. The images are recovered afterwards. The threads make every run different.
  */
+@Tag("full")
 class LiveCrashTest {
     private static final long SEED = Long.getLong("walnut.seed", 1);
     private static final int THREADS = 4;

@@ -20,6 +20,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -29,6 +30,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * good. The outcome is the one written here; whatever it is, everything acknowledged is there when the store is opened again, from
  * the files as they are and from what a power cut leaves; and a store that refused an image goes on, and makes it later.
  */
+@Tag("full")
 @ExtendWith(QuietLog.class)
 @SuppressWarnings("deprecation") // LogStore
 class LogStoreFailingIoTest {

@@ -40,6 +40,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -47,6 +48,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * Random operations, refused ones among them, against a naive model, with crashes in the middle of some: what the log says, what
  * it gives back, and what it throws. {@code -Dwalnut.seed=N} repeats one round, {@code -Dwalnut.minutes=N} goes on for so long.
  */
+@Tag("full")
 @ExtendWith(QuietLog.class)
 class WalModelTest {
     private static final int ROUNDS = 250;

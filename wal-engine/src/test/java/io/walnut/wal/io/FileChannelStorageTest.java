@@ -12,10 +12,12 @@ import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The contract over the file system, and what only a file system has. */
+@Tag("full")
 public class FileChannelStorageTest extends StorageContract {
     private static final Path ALWAYS_FULL = Path.of("/dev/full");
     private static final int SYNCS = 300;

@@ -24,10 +24,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The examples of docs/develop/engine.md, which quotes what stands between the marks. */
+@Tag("full")
 @SuppressWarnings("deprecation") // LogStore
 class EngineAloneTest {
     @TempDir

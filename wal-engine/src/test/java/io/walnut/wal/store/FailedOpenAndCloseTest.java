@@ -18,6 +18,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -25,6 +26,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Disturbs each storage operation in turn while a store and its WAL are opened and closed. No thread, lock, open file or temporary
  * file may remain.
  */
+@Tag("full")
 @SuppressWarnings("deprecation") // LogStore
 class FailedOpenAndCloseTest {
     enum Fault {

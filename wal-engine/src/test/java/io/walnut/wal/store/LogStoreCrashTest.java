@@ -26,6 +26,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * must be the state before the call that was under way, or the one after it, nothing between: so a batch for several logs is in
  * all of them or in none. The states are those of the same calls without a crash.
  */
+@Tag("full")
 @ExtendWith(QuietLog.class)
 @SuppressWarnings("deprecation") // LogStore
 class LogStoreCrashTest {

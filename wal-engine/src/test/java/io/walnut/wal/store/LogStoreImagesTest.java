@@ -21,10 +21,12 @@ import java.util.Set;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What an open makes of the images that it finds beside the WAL. */
+@Tag("full")
 @SuppressWarnings("deprecation") // LogStore
 class LogStoreImagesTest {
     private static final int HEADER_BYTES = 24; // of the file; the image of the logs stands after it

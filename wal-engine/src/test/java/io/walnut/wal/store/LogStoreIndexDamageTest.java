@@ -13,11 +13,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A store has no replica from which to fetch a lost index file. */
+@Tag("full")
 @ExtendWith(QuietLog.class)
 @SuppressWarnings("deprecation") // LogStore
 class LogStoreIndexDamageTest {

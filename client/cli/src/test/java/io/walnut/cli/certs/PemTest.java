@@ -22,12 +22,14 @@ import java.util.Map;
 import java.util.Random;
 import org.bouncycastle.openssl.jcajce.JcaPEMWriter;
 import org.bouncycastle.openssl.jcajce.JcaPKCS8Generator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** In this module, because it has a library that writes certificates. */
+@Tag("full")
 class PemTest {
     private static final long SEED = Long.getLong("seed", 1);
 

@@ -9,8 +9,10 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("full")
 class BundleTest {
     private static Map<String, Integer> sizes(Bundle bundle) throws IOException {
         Map<String, Integer> sizes = new HashMap<>();

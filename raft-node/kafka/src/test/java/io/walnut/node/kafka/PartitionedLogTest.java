@@ -13,10 +13,12 @@ import java.util.Map;
 import java.util.Random;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.internals.BuiltInPartitioner;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Walnut's client and Kafka's agree on the partition of a key. */
+@Tag("full")
 class PartitionedLogTest {
     @Test
     void everyKeyHasThePartitionThatKafkaGivesIt() {

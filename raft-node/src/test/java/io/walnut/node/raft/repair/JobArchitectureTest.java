@@ -6,10 +6,12 @@ import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 
 /** Keeps the jobs steppable. {@link StorageMaintenance} has the thread that steps them in a node. */
+@ArchTag("full")
 @AnalyzeClasses(
         packages = {"io.walnut.node.raft.repair", "io.walnut.node.raft.clean", "io.walnut.node.raft.transport"},
         importOptions = {ImportOption.DoNotIncludeTests.class, ImportOption.DoNotIncludeJars.class})

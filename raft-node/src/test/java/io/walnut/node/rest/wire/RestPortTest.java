@@ -18,9 +18,11 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The port with a handler that echoes the body, or that writes for ever at {@code /endless}. */
+@Tag("full")
 class RestPortTest {
     private static final int BODY_BYTES = 100_000;
     private static final Duration LONG = Duration.ofMinutes(5);

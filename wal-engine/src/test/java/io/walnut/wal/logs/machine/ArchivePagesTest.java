@@ -23,11 +23,13 @@ import java.util.Random;
 import java.util.Set;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Compares a state that pages its extents with one that keeps them all in the heap. */
+@Tag("full")
 class ArchivePagesTest {
     private static final int LOGS = 4;
     private static final int LENGTH = 1_000;

@@ -22,10 +22,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** An index whose images have layers, against one that gets the same commands and keeps everything in the heap. */
+@Tag("full")
 @ExtendWith(QuietLog.class)
 class ImageLayersTest {
     private static final long SEED = Long.getLong("walnut.seed", 20_261_227);

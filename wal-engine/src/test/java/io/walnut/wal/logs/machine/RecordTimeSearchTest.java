@@ -18,8 +18,10 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("full")
 class RecordTimeSearchTest {
     private static final long SEED = Long.getLong("walnut.seed", 20_261_227);
 

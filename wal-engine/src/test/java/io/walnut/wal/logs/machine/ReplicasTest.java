@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Two replicas apply the same commands. One of them is restored from images in between, and catches up from there. */
+@Tag("full")
 class ReplicasTest {
     @Test
     void replicasHaveEqualResultsAndImages() throws Exception {

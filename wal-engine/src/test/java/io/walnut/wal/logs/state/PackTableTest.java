@@ -13,10 +13,12 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compares the table with a map that follows the rules of the format. */
+@Tag("full")
 class PackTableTest {
     private static final long DELAY_MS = 20;
 

@@ -20,10 +20,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.HdrHistogram.Histogram;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The harness counts what was done, holds it against what was measured beside it, and lets no failure hide another log. */
+@Tag("full")
 class BenchTest {
     private static final Duration SHORT = Duration.ofMillis(60);
 

@@ -37,6 +37,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What the port reports about limits and settings is what it does. */
+@Tag("full")
 class ReportedSettingsTest {
 
     private static final ConfigResource BROKERS = new ConfigResource(ConfigResource.Type.BROKER, "");

@@ -57,10 +57,12 @@ import org.apache.kafka.common.requests.MetadataRequest;
 import org.apache.kafka.common.requests.MetadataResponse;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Topics and their settings through Kafka's AdminClient, and through single requests to a follower. */
+@Tag("full")
 class TopicAdminTest {
     private static KafkaCluster cluster;
     private static Admin admin;

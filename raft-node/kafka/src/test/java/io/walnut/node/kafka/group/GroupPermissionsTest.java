@@ -84,6 +84,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("full")
 class GroupPermissionsTest {
     private static final TopicPartition ORDERS = new TopicPartition("orders", 0);
     private static final TopicPartition SECRET = new TopicPartition("secret", 0);
@@ -271,7 +272,6 @@ class GroupPermissionsTest {
     }
 
     @Test
-    @Tag("full")
     void regularExpressionMatchesOnlyVisibleTopics() throws Exception {
         Map<String, Object> settings = new HashMap<>(settings("client:app"));
         settings.putAll(Map.of("group.id", "app/regex", "group.protocol", "consumer"));

@@ -44,6 +44,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("full")
 class KafkaTransactionsTest {
     private static final String UNSTABLE = Errors.UNSTABLE_OFFSET_COMMIT.name();
 
@@ -108,7 +109,6 @@ class KafkaTransactionsTest {
     }
 
     @Test
-    @Tag("full")
     void timeoutAbortsOffsetsAndRefusesTheCommit() {
         TopicPartition partition = createTopic(admin, "timeout", 1);
         commit(admin, "timeout", partition, 1);
@@ -137,7 +137,6 @@ class KafkaTransactionsTest {
     }
 
     @Test
-    @Tag("full")
     void producerAbortsAndContinuesAfterATimeout() {
         TopicPartition partition = createTopic(admin, "recover", 1);
         commit(admin, "recover", partition, 0);
