@@ -2,6 +2,7 @@ package io.walnut.node.keys;
 
 import io.walnut.node.read.RecordScan;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.KeyHash;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -15,7 +16,7 @@ import java.util.function.BooleanSupplier;
 
 /** The newest offset of each key among some offsets of a log, in the heap. A key takes about 100 bytes. Not thread-safe. */
 final class HeapKeys {
-    static final int MAX_KEYS = 1 << 15;
+    private static final int MAX_KEYS = 1 << 15;
 
     final long fromOffset;
     final Map<KeyHash, Long> offsets = new HashMap<>();
@@ -27,14 +28,18 @@ final class HeapKeys {
         this.toOffset = fromOffset;
     }
 
-    /** Adds the records below an offset. Stops earlier at the deadline, or when there are {@link #MAX_KEYS} keys. */
+    static int maxKeys() {
+        return Threshold.HEAP_KEYS.or(MAX_KEYS);
+    }
+
+    /** Adds the records below an offset. Stops earlier at the deadline, or when there are {@link #maxKeys} keys. */
     void extend(RecordScan scan, long end, BooleanSupplier isLate) throws IOException {
         if (toOffset >= end) {
             return;
         }
         MessageDigest digest = KeyHash.newDigest();
         toOffset = scan.visit(toOffset, end, (offset, record, appendedMs) -> {
-            if (offsets.size() == MAX_KEYS) {
+            if (offsets.size() == maxKeys()) {
                 return false;
             }
             if (offset > toOffset && isLate.getAsBoolean()) {

@@ -1,6 +1,7 @@
 package io.walnut.node.keys;
 
 import io.walnut.node.security.OwnerOnly;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.command.KeyHash;
 import java.io.BufferedOutputStream;
@@ -94,10 +95,10 @@ record KeyFile(Path directory, Range range, long entries) {
             var out = new BufferedOutputStream(Channels.newOutputStream(channel), 16 * BLOCK_BYTES);
             long count = 0;
             for (Entry entry = entries.next(); entry != null; ) {
-                long number = count / BLOCK_ENTRIES;
+                long number = count / blockEntries();
                 byte[] bytes = new byte[BLOCK_BYTES];
                 ByteBuffer block = ByteBuffer.wrap(bytes);
-                for (int i = 0; i < BLOCK_ENTRIES && entry != null; i++, count++) {
+                for (int i = 0; i < blockEntries() && entry != null; i++, count++) {
                     entry.key.writeTo(block).putLong(entry.offset);
                     entry = entries.next();
                 }
@@ -114,6 +115,10 @@ record KeyFile(Path directory, Range range, long entries) {
         } finally {
             Files.deleteIfExists(temporary);
         }
+    }
+
+    private static int blockEntries() {
+        return Threshold.KEY_BLOCK_ENTRIES.or(BLOCK_ENTRIES);
     }
 
     /** Includes the place of the block, so that a block from elsewhere does not pass. */
@@ -149,7 +154,7 @@ record KeyFile(Path directory, Range range, long entries) {
         /** Returns the offset of a key, or {@link KeyChecks#ABSENT}. */
         long find(KeyHash key) throws IOException {
             long low = 0;
-            long high = Math.ceilDiv(entries, BLOCK_ENTRIES) - 1;
+            long high = Math.ceilDiv(entries, blockEntries()) - 1;
             double lowHash = -0x1p63;
             double highHash = 0x1p63;
             for (int guess = 0; low <= high; guess++) {
@@ -185,10 +190,10 @@ record KeyFile(Path directory, Range range, long entries) {
             if (supplied == entries) {
                 return null;
             }
-            if (supplied % BLOCK_ENTRIES == 0) {
-                int _ = load(supplied / BLOCK_ENTRIES);
+            if (supplied % blockEntries() == 0) {
+                int _ = load(supplied / blockEntries());
             }
-            return entry((int) (supplied++ % BLOCK_ENTRIES));
+            return entry((int) (supplied++ % blockEntries()));
         }
 
         /** Reads and verifies a block, and returns the number of its entries. */
@@ -201,7 +206,7 @@ record KeyFile(Path directory, Range range, long entries) {
             if (block.getInt(CHECKSUM_POSITION) != checksum(range, number, block)) {
                 throw new DamagedException(KeyFile.this, "has a wrong checksum in block " + number);
             }
-            return (int) Math.min(BLOCK_ENTRIES, entries - number * BLOCK_ENTRIES);
+            return (int) Math.min(blockEntries(), entries - number * blockEntries());
         }
 
         private Entry entry(int number) {

@@ -37,7 +37,9 @@ public final class KeyIndex implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
     private static final Duration RETRY_PAUSE = Duration.ofMillis(10);
     private static final Duration STOP_TIME = Duration.ofSeconds(2);
-    private static final int MAX_CACHED_KEYS = 4 * HeapKeys.MAX_KEYS;
+    
+    /** The cache has space for this many full tails. */
+    private static final int CACHED_TAILS = 4;
     /** An empty tail takes as much memory as this many keys. */
     private static final int TAIL_OVERHEAD_KEYS = 3;
 
@@ -184,7 +186,7 @@ public final class KeyIndex implements AutoCloseable {
         long end = pages.index().stableOffset(logId).orElse(0);
         HeapKeys tail = takeTail(logId, from);
         try {
-            if (live.count(tail.toOffset, end) <= HeapKeys.MAX_KEYS) {
+            if (live.count(tail.toOffset, end) <= HeapKeys.maxKeys()) {
                 tail.extend(new RecordScan(pages, logId), end, () -> environment.nanoTime() - deadlineNanos > 0);
             }
             return tail.toOffset >= end ? tail : null;
@@ -202,7 +204,7 @@ public final class KeyIndex implements AutoCloseable {
     private synchronized void putTail(long logId, HeapKeys tail) {
         tails.put(logId, tail);
         cachedKeys += weight(tail);
-        while (cachedKeys > MAX_CACHED_KEYS) {
+        while (cachedKeys > (long) CACHED_TAILS * HeapKeys.maxKeys()) {
             cachedKeys -= weight(tails.pollFirstEntry().getValue());
         }
     }

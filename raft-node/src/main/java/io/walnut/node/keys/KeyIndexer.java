@@ -4,6 +4,7 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -174,7 +175,7 @@ final class KeyIndexer implements LogStateMachine.Listener {
 
     private boolean needsFile(LiveRecords live, long from, long end) {
         long records = live.count(from, end);
-        return records >= MIN_RECORDS
+        return records >= Threshold.KEY_FILE_RECORDS.or(MIN_RECORDS)
                 || (records > 0
                         && pages.index().locate(live.log().id(), from, (int) records).stream()
                                         .mapToLong(BatchLocation::bytes)

@@ -10,6 +10,7 @@ import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.BatchSummary;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.BatchReader;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.gaps.OffsetRanges;
@@ -163,7 +164,7 @@ public final class PageReader {
                             extentsFrom(logId, first),
                             first,
                             first + wanted,
-                            Math.clamp(wanted, 1, MOST_BATCHES),
+                            Math.clamp(wanted, 1, Threshold.READ_BATCHES.or(MOST_BATCHES)),
                             query.patience);
             return page(
                     batches.stream()
@@ -354,7 +355,7 @@ public final class PageReader {
         // Each batch has a record. One more, because the first batch may have none left at or after the offset.
         long records =
                 Math.min(query.toOffset - query.fromOffset, query.filter == null ? query.maxRecords : MOST_BATCHES);
-        int batches = Math.clamp(records, 1, MOST_BATCHES - 1) + 1;
+        int batches = Math.clamp(records, 1, Threshold.READ_BATCHES.or(MOST_BATCHES) - 1) + 1;
         LogStateMachine current = index();
         try {
             return current.span(logId, query.fromOffset, batches);

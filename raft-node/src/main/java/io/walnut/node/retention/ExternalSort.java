@@ -5,6 +5,7 @@ import static java.nio.file.StandardOpenOption.DELETE_ON_CLOSE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.walnut.wal.logs.check.Threshold;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
@@ -32,6 +33,7 @@ final class ExternalSort implements Closeable {
     private static final int ROW_OVERHEAD_BYTES = 24;
 
     private final FileChannel file;
+    private final int blockRows = Threshold.SORT_BLOCK_ROWS.or(BLOCK_ROWS);
     private final int width;
     private final long runRows;
     private final ArrayList<long[]> unsorted = new ArrayList<>();
@@ -72,8 +74,8 @@ final class ExternalSort implements Closeable {
     private void writeRun() throws IOException {
         unsorted.sort(Arrays::compare);
         var run = new Run(file.position(), unsorted.size());
-        for (int from = 0; from < unsorted.size(); from += BLOCK_ROWS) {
-            List<long[]> rows = unsorted.subList(from, Math.min(unsorted.size(), from + BLOCK_ROWS));
+        for (int from = 0; from < unsorted.size(); from += blockRows) {
+            List<long[]> rows = unsorted.subList(from, Math.min(unsorted.size(), from + blockRows));
             ByteBuffer block = newBlock(rows.size());
             rows.forEach(row -> Arrays.stream(row).forEach(block::putLong));
             block.putInt(checksum(block, file.position())).flip();
@@ -122,7 +124,7 @@ final class ExternalSort implements Closeable {
         }
 
         private void readBlock() throws IOException {
-            int rows = Math.min(unread, BLOCK_ROWS);
+            int rows = Math.min(unread, blockRows);
             block = newBlock(rows);
             while (block.hasRemaining()) {
                 if (file.read(block, position + block.position()) < 0) {

@@ -4,6 +4,7 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.DeleteHolds;
@@ -145,7 +146,7 @@ final class KeyCompaction {
 
     /** Leaves half of the free space to the appends. */
     private boolean hasSpaceToSort(long records) {
-        return records <= bounds.directory.toFile().getUsableSpace() / 2 / SupersededOffsets.BYTES_PER_RECORD;
+        return records <= Threshold.SORTED_RECORDS.or(bounds.directory.toFile().getUsableSpace() / 2 / SupersededOffsets.BYTES_PER_RECORD);
     }
 
     /** Returns false, and has removed nothing, if the keys could not be sorted. */

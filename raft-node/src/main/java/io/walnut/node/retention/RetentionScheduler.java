@@ -4,6 +4,7 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.DeleteHolds;
 import java.io.IOException;
@@ -96,9 +97,9 @@ public final class RetentionScheduler implements AutoCloseable {
         this.leads = leads;
         this.submit = submit;
         this.clock = clock;
-        this.logsPerCommand = Math.min(4096, entryBytes / Command.Retain.DUE_BYTES);
+        this.logsPerCommand = Threshold.LOGS_PER_COMMAND.or(Math.min(4096, entryBytes / Command.Retain.DUE_BYTES));
         this.bounds = new KeyCompaction.Bounds(
-                heapBytes / 16, entryBytes / (2 * Long.BYTES) - 2 * DeleteHolds.MAX, directory);
+                Threshold.COMPACTION_KEY_BYTES.or(heapBytes / 16), Threshold.COMPACTION_RANGES.or(entryBytes / (2 * Long.BYTES) - 2 * DeleteHolds.MAX), directory);
         repeat(retention, this::expire);
         repeat(retention, () -> producers.round(pages.index(), this::tick, this::apply));
         repeat(compaction, this::compactWhatIsDue);

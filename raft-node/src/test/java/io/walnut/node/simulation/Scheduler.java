@@ -3,6 +3,7 @@ package io.walnut.node.simulation;
 import com.google.common.base.Throwables;
 import com.google.common.collect.Iterables;
 import com.google.common.math.LongMath;
+import io.walnut.wal.logs.check.Threshold;
 import java.lang.reflect.InaccessibleObjectException;
 import java.time.Duration;
 import java.time.Instant;
@@ -117,9 +118,10 @@ public final class Scheduler implements AutoCloseable {
     /** Returns an unstarted thread. Anything that it throws fails the run. */
     Thread newThread(String name, Runnable task) {
         long[] id = new long[1];
+        ScopedValue.Carrier thresholds = Threshold.currentScope();
         Thread thread = builderOn(turn -> makeReady(id[0], turn)).name(name).unstarted(() -> {
             try {
-                task.run();
+                thresholds.run(task);
             } catch (RuntimeException | Error e) {
                 fail(e);
             } finally {

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.gaps;
 
+import io.walnut.wal.logs.check.Threshold;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -42,6 +43,7 @@ public final class OffsetRanges {
 
     /** Collects ranges in the order of their first offsets. */
     public static final class Builder {
+        private final int chunkRanges = Threshold.CHUNK_RANGES.or(CHUNK_RANGES);
         private final List<RangeChunk> chunks = new ArrayList<>();
 
         /** The ranges that follow the chunks. */
@@ -65,7 +67,7 @@ public final class OffsetRanges {
                         "the range from " + from + " to " + to + " is empty or out of order");
             }
             if (from > lastTo) {
-                if (used == 2 * CHUNK_RANGES) {
+                if (used >= 2 * chunkRanges) {
                     closeChunk();
                 } else if (used == bounds.length) {
                     bounds = Arrays.copyOf(bounds, 2 * used);
@@ -103,7 +105,7 @@ public final class OffsetRanges {
         }
 
         private void append(RangeChunk chunk) {
-            if (chunks.isEmpty() || chunks.getLast().size() + chunk.size() > CHUNK_RANGES) {
+            if (chunks.isEmpty() || chunks.getLast().size() + chunk.size() > chunkRanges) {
                 chunks.add(chunk);
                 return;
             }

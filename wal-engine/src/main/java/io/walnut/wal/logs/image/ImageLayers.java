@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.image;
 
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.index.IndexDirectory;
 import io.walnut.wal.logs.index.IndexFile;
 import java.io.IOException;
@@ -79,7 +80,7 @@ public final class ImageLayers {
 
     /** Lets captures write layers. An image may then take about as much as this many batches do. */
     public void enable(long heapBatches) {
-        imageLogs = Math.max(4, heapBatches / 32);
+        imageLogs = Threshold.IMAGE_LOGS.or(Math.max(4, heapBatches / 32));
         imageBytes = Math.clamp(heapBatches, 1 << 16, 1L << 40) * 16;
     }
 

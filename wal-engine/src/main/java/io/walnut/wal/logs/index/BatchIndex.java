@@ -2,6 +2,7 @@ package io.walnut.wal.logs.index;
 
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LiveOffsets;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -105,7 +106,7 @@ public class BatchIndex {
 
     /** Adds the next batch. It must not start before the end of the last one, and its LSN and time must not be lower. */
     public final void add(BatchLocation batch) {
-        if (newestBytes >= Chunk.FULL_BYTES) {
+        if (newestBytes >= Threshold.CHUNK_BYTES.or(Chunk.FULL_BYTES)) {
             closeChunk();
         }
         if (newestBytes == 0) {

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.index;
 
+import io.walnut.wal.logs.check.Threshold;
 import java.util.List;
 import java.util.Objects;
 import java.util.OptionalLong;
@@ -54,7 +55,7 @@ final class FiledBatchCursor {
     /** Goes to the next batch that ends above an offset, which must not be below the end of the current one. */
     @Nullable
     Chunk skipTo(long offset) {
-        for (int i = 0; i < SEARCH_BATCHES; i++) {
+        for (int left = Threshold.INDEX_STEP_BATCHES.or(SEARCH_BATCHES); left > 0; left--) {
             Chunk batch = orInLaterFile(Objects.requireNonNull(cursor).next());
             if (batch == null || batch.endOffset > offset) {
                 return batch;

@@ -5,6 +5,7 @@ import static io.walnut.wal.logs.index.IndexFile.COPY_SUFFIX;
 
 import io.walnut.wal.io.Storage;
 import io.walnut.wal.io.StorageFile;
+import io.walnut.wal.logs.check.Threshold;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -177,7 +178,7 @@ public final class IndexDirectory implements Closeable {
         synchronized (open) {
             if (!closed && open.putIfAbsent(name, handle) == null) {
                 handle.users++;
-                evicted = open.size() > MAX_OPEN ? open.pollFirstEntry().getValue() : null;
+                evicted = open.size() > Threshold.OPEN_INDEX_FILES.or(MAX_OPEN) ? open.pollFirstEntry().getValue() : null;
             }
         }
         release(evicted);

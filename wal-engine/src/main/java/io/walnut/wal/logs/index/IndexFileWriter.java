@@ -6,6 +6,7 @@ import static io.walnut.wal.logs.index.IndexFile.HEADER_BYTES;
 
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.Varint;
+import io.walnut.wal.logs.check.Threshold;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -24,6 +25,9 @@ public final class IndexFileWriter implements Closeable {
     private final long id = ThreadLocalRandom.current().nextLong();
     private final IndexDirectory.Output output;
     private final List<Block> levels = new ArrayList<>(List.of(new Block()));
+    private final int fullChunkBytes = Threshold.CHUNK_BYTES.or(Chunk.FULL_BYTES);
+    private final int leafBytes = Threshold.INDEX_LEAF_BYTES.or(BLOCK_BYTES);
+    private final int children = Threshold.INDEX_CHILDREN.or((BLOCK_BYTES - HEADER_BYTES) / CHILD_BYTES);
     private int blocks;
     private long batches;
 
@@ -71,7 +75,7 @@ public final class IndexFileWriter implements Closeable {
             throw new IllegalArgumentException("found " + batch + " of log " + batchLogId + " after offset " + endOffset
                     + " of log " + logId + ", expected a later batch with an LSN from " + fromLsn + " to " + toLsn);
         }
-        if (batchLogId != logId || chunkBytes >= Chunk.FULL_BYTES) {
+        if (batchLogId != logId || chunkBytes >= fullChunkBytes) {
             closeChunk();
         }
         chunkBytes = chunkBytes == 0
@@ -89,7 +93,7 @@ public final class IndexFileWriter implements Closeable {
             return;
         }
         Block leaf = levels.getFirst();
-        if (leaf.end + Varint.size(logId - logIdInLeaf) + Varint.size(chunkBytes) + chunkBytes > BLOCK_BYTES) {
+        if (leaf.end > HEADER_BYTES && leaf.end + Varint.size(logId - logIdInLeaf) + Varint.size(chunkBytes) + chunkBytes > leafBytes) {
             closeBlock(0);
         }
         if (leaf.end == HEADER_BYTES) {
@@ -117,7 +121,7 @@ public final class IndexFileWriter implements Closeable {
             levels.add(new Block());
         }
         Block parent = levels.get(level + 1);
-        if (parent.end + CHILD_BYTES > BLOCK_BYTES) {
+        if (parent.end == HEADER_BYTES + children * CHILD_BYTES) {
             closeBlock(level + 1);
         }
         Block closed = levels.get(level);

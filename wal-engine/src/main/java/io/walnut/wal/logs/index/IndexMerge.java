@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.index;
 
 import io.walnut.wal.logs.LiveOffsets;
+import io.walnut.wal.logs.check.Threshold;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -63,8 +64,9 @@ public final class IndexMerge implements Closeable {
                 return List.of(file);
             }
         }
-        for (int from = 0; from + WIDTH <= files.size(); from++) {
-            List<IndexFile> run = files.subList(from, from + WIDTH);
+        int width = Threshold.INDEX_MERGE_WIDTH.or(WIDTH);
+        for (int from = 0; from + width <= files.size(); from++) {
+            List<IndexFile> run = files.subList(from, from + width);
             var sizes = run.stream().mapToLong(IndexFile::liveBatches).summaryStatistics();
             if (sizes.getSum() <= MAX_BATCHES && sizes.getMax() <= sizes.getSum() / 4 && possible.test(run)) {
                 return run;
@@ -98,7 +100,7 @@ public final class IndexMerge implements Closeable {
                 }
             }
         }
-        for (int left = STEP_BATCHES; left > 0 && !unread.isEmpty(); ) {
+        for (int left = Threshold.INDEX_STEP_BATCHES.or(STEP_BATCHES); left > 0 && !unread.isEmpty(); ) {
             // The ranges of the inputs follow each other, and so do their batches of one log.
             Input next = unread.getFirst();
             for (Input other : unread) {

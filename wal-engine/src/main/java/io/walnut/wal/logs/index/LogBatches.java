@@ -6,6 +6,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.index.FiledBatches.Counted;
@@ -254,7 +255,7 @@ public record LogBatches(
             if (range == offsets.size()) {
                 break;
             }
-            if (read == STEP_BATCHES) {
+            if (read == Threshold.INDEX_STEP_BATCHES.or(STEP_BATCHES)) {
                 OffsetRanges rest = offsets.within(done, Long.MAX_VALUE);
                 return new Counted(
                         bytes,

@@ -6,6 +6,7 @@ import io.walnut.wal.logs.Result.Appended;
 import io.walnut.wal.logs.Result.NotAppended;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Result.Rejection;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.Append;
 import io.walnut.wal.logs.command.Command.AppendItem;
@@ -35,6 +36,8 @@ final class BatchCommands {
 
     /** The ids of the logs whose producers were unpacked last. */
     private final Queue<Long> unpacked = new ArrayDeque<>();
+
+    private final int mostUnpacked = Threshold.UNPACKED_LOGS.or(MOST_UNPACKED);
 
     private final LogStateMachine index;
     private final LogsById byId;
@@ -153,7 +156,7 @@ final class BatchCommands {
                 hadBatches = log.hasBatchesInHeap();
                 outcome = log.append(lsn, slot, item, timestampMs, index.version());
             }
-            LogState oldest = unpacked.size() > MOST_UNPACKED ? byId.forChange(unpacked.remove()) : null;
+            LogState oldest = unpacked.size() > mostUnpacked ? byId.forChange(unpacked.remove()) : null;
             if (oldest != null) {
                 oldest.pack();
             }

@@ -8,6 +8,7 @@ import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.AppendOutcome;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.KeyChecks;
@@ -39,6 +40,8 @@ final class IdempotencyKeys {
 
     private static final int WINDOW_CLASSES = 63;
 
+    private final int maxInHeap = Threshold.HEAP_IDEMPOTENCY_KEYS.or(MAX_IN_HEAP);
+    private final int minToStore = Threshold.UNSTORED_IDEMPOTENCY_KEYS.or(MIN_TO_STORE);
     private final LogStateMachine index;
     private final Deque<FirstAppend> recent = new ArrayDeque<>();
     private final Map<KeyHash, FirstAppend> byId = new HashMap<>();
@@ -80,11 +83,11 @@ final class IdempotencyKeys {
                                     + first.firstOffset(),
                             first.firstOffset());
         }
-        return firstNumber + recent.size() - storedEnd() < MAX_IN_HEAP
+        return firstNumber + recent.size() - storedEnd() < maxInHeap
                 ? null
                 : log.notAppended(
                         Reason.TOO_MANY_KEYS,
-                        MAX_IN_HEAP + " idempotency keys are waiting to be stored, which is the maximum",
+                        maxInHeap + " idempotency keys are waiting to be stored, which is the maximum",
                         0);
     }
 
@@ -121,11 +124,11 @@ final class IdempotencyKeys {
         int windowClass = Long.SIZE - Long.numberOfLeadingZeros(windowMs - 1);
         lastExpiryMs[windowClass] = Math.max(lastExpiryMs[windowClass], expiresMs);
         add(new FirstAppend(key.id(), key.contentHash(), outcome.firstOffset(), outcome.timestampMs(), expiresMs));
-        for (long stored = storedEnd(); recent.size() > MAX_IN_HEAP && firstNumber < stored; firstNumber++) {
+        for (long stored = storedEnd(); recent.size() > maxInHeap && firstNumber < stored; firstNumber++) {
             FirstAppend oldest = recent.removeFirst();
             byId.remove(oldest.id(), oldest);
         }
-        if (logId == 0 && recent.size() >= MIN_TO_STORE) {
+        if (logId == 0 && recent.size() >= minToStore) {
             logId = index.createInternalLog(LogName.IDEMPOTENCY_KEYS);
         }
     }
@@ -147,7 +150,7 @@ final class IdempotencyKeys {
     /** See {@link LogStateMachine#firstAppendsToStore}. */
     synchronized List<FirstAppend> toStore(long storedEnd, int limit) {
         long skipped = storedEnd - firstNumber;
-        return skipped < 0 || recent.size() - skipped < MIN_TO_STORE
+        return skipped < 0 || recent.size() - skipped < minToStore
                 ? List.of()
                 : recent.stream().skip(skipped).limit(limit).toList();
     }

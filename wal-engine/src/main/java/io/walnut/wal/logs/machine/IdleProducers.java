@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.ProducerState;
@@ -72,7 +73,7 @@ public final class IdleProducers {
             LogState log = logs.next();
             Due due = log.readProducers(known -> due(log, known, beforeMs, index.transactions));
             if (due.any) {
-                if (steps.isEmpty() || step.size() == LOGS_PER_COMMAND || producers >= PRODUCERS_PER_COMMAND) {
+                if (steps.isEmpty() || step.size() == Threshold.LOGS_PER_COMMAND.or(LOGS_PER_COMMAND) || producers >= PRODUCERS_PER_COMMAND) {
                     step = new ArrayList<>();
                     steps.add(step);
                     producers = 0;

@@ -7,6 +7,7 @@ import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.ExtentPage;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.archive.PagedExtents;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.PageChange;
 import java.io.IOException;
@@ -64,7 +65,7 @@ public final class PagePlanner {
         this.heapExtents = heapExtents;
         this.smallBytes = smallBytes;
         this.entryBytes = entryBytes;
-        this.pageExtents = Math.min(ExtentPage.MAX_EXTENTS, entryBytes / 2 / ExtentPage.MAX_EXTENT_BYTES);
+        this.pageExtents = Math.min(Threshold.PAGE_EXTENTS.or(ExtentPage.MAX_EXTENTS), entryBytes / 2 / ExtentPage.MAX_EXTENT_BYTES);
     }
 
     /** Returns the next command, which must be applied before the next call. Empty if nothing is due. */
@@ -73,7 +74,7 @@ public final class PagePlanner {
         if (index.version() < StateVersion.ARCHIVE_PAGES) {
             return Optional.empty();
         }
-        int limit = Math.clamp(heapExtents / Math.max(1, index.size()), LEAST_IN_HEAP, MOST_IN_HEAP);
+        int limit = Threshold.HEAP_EXTENTS.or(Math.clamp(heapExtents / Math.max(1, index.size()), LEAST_IN_HEAP, MOST_IN_HEAP));
         if (Math.abs(nowMs - retriedMs) >= RETRY_MS) {
             retriedMs = nowMs;
             unreadable.clear();
@@ -123,7 +124,7 @@ public final class PagePlanner {
         List<ArchivedRange> all = extents.list();
         int from = extents.startOffset() > 0 ? 1 : 0;
         int to = all.size();
-        while (to > Math.max(from, all.size() - MOST_SMALL)
+        while (to > Math.max(from, all.size() - Threshold.HEAP_EXTENTS.or(MOST_SMALL))
                 && all.get(to - 1) instanceof Extent last
                 && last.length() < smallBytes) {
             to--;

@@ -4,6 +4,7 @@ import io.walnut.wal.logs.Bytes;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result.AppendOutcome;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.state.LogState;
@@ -90,7 +91,7 @@ final class RecentKeyWrites {
                 ring[slot(next++)] = inLog(log, rest.getInt());
             }
         }
-        size = (int) Math.min(CAPACITY, size + next - count);
+        size = (int) Math.min(Threshold.KEY_WRITES.or(CAPACITY), size + next - count);
         count = next;
     }
 

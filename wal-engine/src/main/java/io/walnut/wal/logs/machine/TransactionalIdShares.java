@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -61,7 +62,7 @@ public final class TransactionalIdShares {
 
     /** Returns the number of ids above which the table is crowded. They take at most about a quarter of the heap's limit. */
     public static int capacity(long heapLimitBytes) {
-        return Math.clamp(heapLimitBytes / 4 / USUAL_ID_BYTES, 1000, TransactionTable.MAX_IDS / 10 * 9);
+        return Threshold.TRANSACTIONAL_IDS.or(Math.clamp(heapLimitBytes / 4 / USUAL_ID_BYTES, 1000, TransactionTable.MAX_IDS / 10 * 9));
     }
 
     /** Returns the commands that forget the oldest ids of the largest users, down to 95% of the capacity. Open transactions stay. */
@@ -70,7 +71,7 @@ public final class TransactionalIdShares {
                 .filter(ranked -> ranked.highest() > largeShare)
                 .sorted(Comparator.comparingLong((Ranked ranked) -> -(long) ranked.inClient * ranked.inFamily)
                         .thenComparingLong(ranked -> ranked.id.sinceMs()))
-                .limit(Math.max(0, ids.size() - capacity / 100 * 95))
+                .limit(Math.max(0, ids.size() - capacity * 95L / 100))
                 .map(Ranked::id)
                 .filter(known -> known.status() != TransactionInfo.Status.OPEN && known.sinceMs() < nowMs)
                 .gather(Gatherers.windowFixed(idsPerCommand))

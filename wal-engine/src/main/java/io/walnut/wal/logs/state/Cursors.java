@@ -2,6 +2,7 @@ package io.walnut.wal.logs.state;
 
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.CursorMove;
 import io.walnut.wal.logs.command.Command.Lease;
@@ -43,7 +44,7 @@ public final class Cursors {
 
     /** Returns whether a cursor exists, or there is room for it and {@code others}. */
     public boolean hasRoomFor(String cursor, int others) {
-        return byName.size() + others < MAX || byName.containsKey(cursor);
+        return byName.size() + others < Threshold.CURSORS.or(MAX) || byName.containsKey(cursor);
     }
 
     void put(String cursor, CursorState state) {

@@ -4,6 +4,7 @@ import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.command.Settlement;
 import io.walnut.wal.logs.gaps.Compaction;
@@ -255,7 +256,7 @@ public final class JobQueue {
 
     /** Returns how many new jobs the limits allow. Those that are due again are always delivered. */
     public long room() {
-        return waiting >= MAX_WAITING ? 0 : Math.max(0, MAX_LOCKED - locked);
+        return waiting >= Threshold.WAITING_JOBS.or(MAX_WAITING) ? 0 : Math.max(0, Threshold.LOCKED_JOBS.or(MAX_LOCKED) - locked);
     }
 
     /** Returns the number of jobs that a settlement would change, which is less than it names if its receipt is no longer valid. */

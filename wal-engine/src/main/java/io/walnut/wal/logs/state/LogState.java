@@ -19,6 +19,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.gaps.Compaction;
@@ -206,7 +207,7 @@ public final class LogState extends BatchIndex {
 
     /** Makes the producers take little memory, because the log may be idle from now on. */
     public synchronized void pack() {
-        if (producers != null && producers.all().size() <= MOST_PACKED) {
+        if (producers != null && producers.all().size() <= Threshold.PACKED_PRODUCERS.or(MOST_PACKED)) {
             packedProducers = packed(producers);
             producers = null;
         }

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.state;
 
+import io.walnut.wal.logs.check.Threshold;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -19,12 +20,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LogsByName {
     private static final int MAX_BLOCK = 128;
-    private static final int SMALL_BLOCK = MAX_BLOCK / 4; // a block of this size is merged with its neighbour
     private static final byte[] LOWEST = {};
 
     /** Invariant: there always is a block with the bound {@link #LOWEST}. */
     private final ConcurrentSkipListMap<byte[], LogState[]> blocks =
             new ConcurrentSkipListMap<>(Arrays::compareUnsigned);
+
+    /** A block of a quarter of this size is merged with its neighbour. */
+    private final int maxBlock = Threshold.NAME_BLOCK_LOGS.or(MAX_BLOCK);
 
     public LogsByName() {
         blocks.put(LOWEST, new LogState[0]);
@@ -50,7 +53,7 @@ public final class LogsByName {
         System.arraycopy(old, 0, grown, 0, at);
         grown[at] = log;
         System.arraycopy(old, at, grown, at + 1, old.length - at);
-        if (grown.length <= MAX_BLOCK) {
+        if (grown.length <= maxBlock) {
             blocks.put(place.getKey(), grown);
             return;
         }
@@ -69,7 +72,7 @@ public final class LogsByName {
         System.arraycopy(old, 0, left, 0, at);
         System.arraycopy(old, at + 1, left, at, left.length - at);
         Map.Entry<byte[], LogState[]> before = blocks.lowerEntry(place.getKey());
-        if (before == null || left.length > SMALL_BLOCK || before.getValue().length + left.length > MAX_BLOCK / 2) {
+        if (before == null || left.length > maxBlock / 4 || before.getValue().length + left.length > maxBlock / 2) {
             blocks.put(place.getKey(), left);
             return;
         }

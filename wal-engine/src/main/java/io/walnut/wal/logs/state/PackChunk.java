@@ -5,6 +5,7 @@ import static io.walnut.wal.logs.archive.PackUsage.NOT_SWEPT;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
+import io.walnut.wal.logs.check.Threshold;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -102,7 +103,7 @@ final class PackChunk {
 
     /** Whether a pack can follow {@code size} others that begin with {@code first}. */
     static boolean fits(PackId first, String history, int size, Pack next) {
-        return size < MAX_PACKS
+        return size < Threshold.CHUNK_PACKS.or(MAX_PACKS)
                 && next.id().term() == first.term()
                 && next.history().equals(history)
                 && next.id().number() - first.number() <= Character.MAX_VALUE;

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.state;
 
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import java.util.Collection;
 import java.util.Collections;
@@ -124,7 +125,7 @@ public final class Producers {
     }
 
     private void forgetOldest(long endOffset) {
-        if (byId.size() - opened > MAX) {
+        if (byId.size() - opened > Threshold.PRODUCERS.or(MAX)) {
             for (ProducerState oldest : byId.values()) {
                 if (!oldest.isOpened()) {
                     ProducerState _ = take(oldest.id);
@@ -158,7 +159,7 @@ public final class Producers {
     /** Begins an epoch (0: the next) of a producer, which is kept from now on. Returns null if there are too many of these. */
     public @Nullable ProducerState open(long id, int epoch) {
         ProducerState known = byId.get(id);
-        if (opened == MAX_OPENED && (known == null || !known.isOpened())) {
+        if (opened >= Threshold.NAMED_PRODUCERS.or(MAX_OPENED) && (known == null || !known.isOpened())) {
             return null;
         }
         ProducerState _ = take(id);
@@ -187,7 +188,7 @@ public final class Producers {
 
     /** Images of the state in version 1 do not say what was forgotten, so all replicas begin version 2 with the same safe values. */
     void upgrade(long endOffset) {
-        forgottenBelow = byId.size() < MAX ? 0 : endOffset;
+        forgottenBelow = byId.size() < Threshold.PRODUCERS.or(MAX) ? 0 : endOffset;
         for (ProducerState producer : List.copyOf(byId.values())) {
             ProducerState _ = take(producer.id);
             producer.forgetEpochsBelow(producer.epoch);
