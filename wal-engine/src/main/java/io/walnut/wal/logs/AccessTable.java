@@ -1,5 +1,6 @@
 package io.walnut.wal.logs;
 
+import io.walnut.wal.logs.check.Violations;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.SortedMap;
@@ -68,5 +69,14 @@ public final class AccessTable {
     /** Returns how much an entry adds to {@link #heapBytes()}. */
     public static long heapBytes(String key, String value) {
         return value.isEmpty() ? 0 : ENTRY_BYTES + key.length() + value.length();
+    }
+
+    public synchronized void check(Violations violations) {
+        long bytes = 0;
+        for (Map.Entry<String, String> entry : entries.entrySet()) {
+            violations.check(!entry.getValue().isEmpty(), "each user and ACL has a value");
+            bytes += heapBytes(entry.getKey(), entry.getValue());
+        }
+        violations.checkEqual(heapBytes, bytes, "the heap of users and ACLs is counted");
     }
 }

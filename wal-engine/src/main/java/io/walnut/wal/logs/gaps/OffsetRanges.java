@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.gaps;
 
 import io.walnut.wal.logs.check.Threshold;
+import io.walnut.wal.logs.check.Violations;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -278,6 +279,20 @@ public final class OffsetRanges {
                 chunk++;
             }
         }
+    }
+
+    public void check(Violations violations) {
+        long last = -1;
+        long sum = 0;
+        for (RangeChunk chunk : chunks) {
+            long[] bounds = chunk.bounds();
+            for (int i = 0; i < bounds.length; i += 2) {
+                violations.check(last < bounds[i] && bounds[i] < bounds[i + 1], "ranges are sorted and do not touch");
+                sum += bounds[i + 1] - bounds[i];
+                last = bounds[i + 1];
+            }
+        }
+        violations.checkEqual(offsets, sum, "the offsets of ranges are counted");
     }
 
     private LongStream bounds() {

@@ -3,6 +3,7 @@ package io.walnut.wal.logs.index;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.check.Threshold;
+import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -324,5 +325,41 @@ public class BatchIndex {
             }
         }
         return removed.skip(next) == endOffset;
+    }
+
+    /** Checks the batches in the heap, and what is known of those in files. */
+    protected final void checkBatches(Violations violations, OffsetRanges removed, IndexFiles files) {
+        violations.check(hasAllBut(removed), "each offset is in a batch or in a gap");
+        var live = new LiveOffsets(localOffset, removed);
+        long batches = 0;
+        long bytes = 0;
+        long offset = 0;
+        long lsn = files.endLsn;
+        long timestampMs = filed == null ? 0 : filed.firstTimestampMs();
+        for (int i = 0; i < chunks(); i++) {
+            for (Chunk batch = chunk(i); batch.next(); ) {
+                violations.checkWithin(batch.baseOffset(), offset, endOffset - batch.count, "batches do not overlap");
+                violations.checkWithin(batch.lsn, lsn, lastLsn, "the LSNs of batches do not decrease");
+                violations.checkWithin(
+                        batch.timestampMs, timestampMs, lastTimestampMs, "the times of batches do not decrease");
+                violations.check(batch.isLiveIn(live), "a batch in the heap has a live record");
+                offset = batch.endOffset;
+                lsn = batch.lsn;
+                timestampMs = batch.timestampMs;
+                batches++;
+                bytes += batch.bytes;
+            }
+        }
+        violations.checkEqual(batchesInHeap(), batches, "the batches of a log are counted");
+        violations.checkEqual(bytesInHeap(), bytes, "the bytes of a log are counted");
+        if (filed == null) {
+            return;
+        }
+        violations.checkWithin(filed.bytes(), 0, Long.MAX_VALUE, "the bytes of a log are counted");
+        violations.check(
+                !filed.pending().isEmpty()
+                        || (live.next(localOffset) < heapOffset()
+                                && !files.overlapping(filed.firstLsn(), filed.firstLsn()).isEmpty()),
+                "the first live batch outside the heap is in an index file");
     }
 }

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.index;
 
+import io.walnut.wal.logs.check.Violations;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -73,5 +74,16 @@ public final class IndexFiles implements AutoCloseable {
             }
         }
         return low;
+    }
+
+    public void check(Violations violations) {
+        long next = 0;
+        for (IndexFile file : list) {
+            violations.check(
+                    next <= file.fromLsn && file.fromLsn < file.toLsn && file.toLsn <= endLsn,
+                    "the ranges of index files are in order");
+            violations.check(file.blocks > 0 && file.entries > 0, "an index file is not empty");
+            next = file.toLsn;
+        }
     }
 }

@@ -9,6 +9,7 @@ import io.walnut.wal.logs.Result.AppendOutcome;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.check.Threshold;
+import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.KeyChecks;
@@ -153,6 +154,14 @@ final class IdempotencyKeys {
         return skipped < 0 || recent.size() - skipped < minToStore
                 ? List.of()
                 : recent.stream().skip(skipped).limit(limit).toList();
+    }
+
+    synchronized void check(Violations violations) {
+        violations.checkWithin(
+                storedEnd(), firstNumber, firstNumber + recent.size(), "an idempotency key is in the heap or stored");
+        Map<KeyHash, FirstAppend> newest = new HashMap<>();
+        recent.forEach(first -> newest.put(first.id(), first));
+        violations.check(byId.equals(newest), "an idempotency key leads to its newest append");
     }
 
     synchronized boolean isUnused() {

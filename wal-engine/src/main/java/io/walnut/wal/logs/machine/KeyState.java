@@ -5,6 +5,7 @@ import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.AppendOutcome;
+import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.state.LogState;
@@ -53,6 +54,11 @@ final class KeyState {
         if (changes.containsKey(LogPolicy.Setting.COMPACT_BY_KEY)) {
             writes.forget();
         }
+    }
+
+    void check(Violations violations) {
+        writes.check(violations);
+        idempotency.check(violations);
     }
 
     /** Returns this part of an image, which is empty if no batch has had checks. */

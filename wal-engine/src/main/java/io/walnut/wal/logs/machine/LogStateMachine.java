@@ -24,6 +24,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.UnsupportedCommandException;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.Alter;
 import io.walnut.wal.logs.command.Command.Append;
@@ -86,6 +87,8 @@ import java.util.function.Function;
 import java.util.function.LongFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The state machine of all named logs, with the index of the locations of their batches in the WAL. One thread applies commands, which
@@ -99,16 +102,18 @@ public final class LogStateMachine implements LogSeries.Logs {
     /** The result of {@link #neededLsn} if no log has records. */
     public static final long NEEDS_NONE = LogState.NEEDS_NONE;
 
-    private final LogsByName byName = new LogsByName();
+    private static final Logger LOG = LoggerFactory.getLogger(LogStateMachine.class);
+
+    final LogsByName byName = new LogsByName();
     final Images images = new Images();
     final LogsById byId = new LogsById(images);
-    private final NeededLsns needed = new NeededLsns();
+    final NeededLsns needed = new NeededLsns();
     private final CursorCommands cursors = new CursorCommands(byId);
     final QueueCommands queues = new QueueCommands(byId);
     private final AtomicLong batchesInHeap = new AtomicLong();
     private final AccessTable access = new AccessTable();
     final TransactionTable transactions = new TransactionTable(this);
-    private final KeyState keys = new KeyState(this);
+    final KeyState keys = new KeyState(this);
     private final BatchCommands batches = new BatchCommands(this, needed, cursors, transactions, keys, batchesInHeap);
     private final RecentCreations creations = new RecentCreations();
     private final SeriesCommands series = new SeriesCommands(this);
@@ -118,6 +123,8 @@ public final class LogStateMachine implements LogSeries.Logs {
     private final ArchiveIndex archive = new ArchiveIndex(this);
     private final DeletedLogs deleted = new DeletedLogs(this);
     private final List<Listener> listeners = new CopyOnWriteArrayList<>();
+    private final Violations violations = new Violations(LogStateMachine::report);
+    private final Consumer<LogState> boundsCheck = log -> checkBounds(log, violations);
 
     /** The logs with pending removals, each once. Includes deleted ones. */
     final Queue<LogState> withRemovals = new LinkedBlockingQueue<>();
@@ -173,16 +180,47 @@ public final class LogStateMachine implements LogSeries.Logs {
         nextLsn = lsn + 1;
         updateCatalogVersion();
         for (LogState log : byId.changed) {
+            violations.in(log, boundsCheck);
             reschedule(log);
             for (Listener listener : listeners) {
                 listener.changed(log.id);
             }
         }
         byId.changed.clear();
+        violations.checkWithin(batchesInHeap.get(), 0, Long.MAX_VALUE, "the batches in the heap are counted");
+        byId.heap.checkBounds(violations);
         if (version >= StateVersion.INDEX_FILES && batchesInHeap.get() >= heapLimit) {
             wakeMaintenance.run();
         }
         return result;
+    }
+
+    /** Checks what is cheap enough to check after each change of a log. */
+    void checkBounds(LogState log, Violations found) {
+        found.checkWithin(log.id, 1, nextLogId - 1, "the id of a log has been assigned");
+        log.checkBounds(found, lastTimestampMs);
+    }
+
+    /**
+     * Checks all invariants, and returns the broken ones without logging them. Must not run at the same time as {@link #apply} or the
+     * maintenance.
+     */
+    public List<Violations.Violation> check() {
+        var found = new Violations(_ -> {});
+        new StateCheck(this, found, true).run();
+        return found.list();
+    }
+
+    /** Returns the invariants that were found broken when the image was loaded, or after a command since. Each has been logged once. */
+    public List<Violations.Violation> violations() {
+        return violations.list();
+    }
+
+    private static void report(Violations.Violation violation) {
+        LOG.error(
+                "the state of the logs breaks the invariant '{}' ({}); this is a bug in Walnut, and the node continues; see WalnutStateInvariantBroken in docs/operate/runbooks.md",
+                violation.invariant(),
+                violation.details());
     }
 
     private void updateCatalogVersion() {
@@ -1181,7 +1219,14 @@ public final class LogStateMachine implements LogSeries.Logs {
         index.lastTimestampMs = header.lastTimestampMs();
         index.rewinds = header.rewinds();
         index.updateCatalogVersion();
+        if (!index.lacksLayers) {
+            index.checkLoaded();
+        }
         return index;
+    }
+
+    private void checkLoaded() {
+        new StateCheck(this, violations, false).run();
     }
 
     private void restore(@Nullable LogState log) throws MalformedException {
@@ -1213,6 +1258,7 @@ public final class LogStateMachine implements LogSeries.Logs {
             images.layers.load(withDirectory.directory(), (_, log) -> restore(log), nextLogId);
             lacksLayers = false;
             updateCatalogVersion();
+            checkLoaded();
         }
         images.layers.enable(heapBatches);
         replaceFiles(withDirectory);

@@ -5,6 +5,7 @@ import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result.AppendOutcome;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.check.Threshold;
+import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.state.LogState;
@@ -110,6 +111,10 @@ final class RecentKeyWrites {
 
     private static int slot(long number) {
         return Math.floorMod(number, CAPACITY);
+    }
+
+    void check(Violations violations) {
+        violations.checkWithin(size, 0, Math.min(count, ring.length), "the recent writes of keys fit into their ring");
     }
 
     int imageBytes() {

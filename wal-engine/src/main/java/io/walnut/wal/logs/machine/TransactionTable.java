@@ -8,6 +8,7 @@ import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.TransactionInfo.Status;
+import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.gaps.OffsetRanges;
@@ -343,5 +344,32 @@ final class TransactionTable {
 
     HeapUsage.Amount heapUsage() {
         return new HeapUsage.Amount(byProducer.size(), heapBytes.get());
+    }
+
+    /** @param joined the number of open transactions, added up over all logs */
+    void check(Violations violations, long joined) {
+        long bytes = 0;
+        long listed = 0;
+        for (TransactionInfo known : byId.values()) {
+            long producerId = known.producer().producerId();
+            violations.check(known.equals(byProducer.get(producerId)), "a transactional id is found by its producer");
+            violations.check(
+                    known.status() == Status.OPEN || (known.logIds().isEmpty() && !known.pinned()),
+                    "only an open transaction has logs or a pin");
+            for (long logId : known.logIds()) {
+                LogState log = index.byId.get(logId);
+                if (log != null) {
+                    OpenTransaction open = log.openTransaction(producerId);
+                    violations.check(
+                            open != null && open.producer().equals(known.producer()),
+                            "a log has the transactions that list it");
+                    listed++;
+                }
+            }
+            bytes += heapBytes(known);
+        }
+        violations.checkEqual(joined, listed, "a log has the transactions that list it");
+        violations.checkEqual(byProducer.size(), byId.size(), "a transactional id is found by its producer");
+        violations.checkEqual(heapBytes.get(), bytes, "the heap of transactional ids is counted");
     }
 }

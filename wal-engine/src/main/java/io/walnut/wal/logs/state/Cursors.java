@@ -3,9 +3,11 @@ package io.walnut.wal.logs.state;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.check.Threshold;
+import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.CursorMove;
 import io.walnut.wal.logs.command.Command.Lease;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -211,5 +213,21 @@ public final class Cursors {
                                 : ": '" + cursor.owner() + "' has lease " + cursor.leaseEpoch())
                         + "; lease the cursor again before you move it",
                 cursor.leaseEpoch());
+    }
+
+    void check(Violations violations, OffsetRanges gaps, long endOffset) {
+        long bytes = 0;
+        for (Map.Entry<String, CursorState> cursor : byName.entrySet()) {
+            violations.checkWithin(cursor.getValue().offset(), 0, endOffset, "no cursor is beyond the end of its log");
+            bytes += heapBytes(cursor.getKey(), cursor.getValue());
+        }
+        violations.checkWithin(byName.size(), 0, MAX, "a log keeps its limit of cursors");
+        violations.checkEqual(heapBytes, bytes, "the heap of cursors is counted");
+        queues.forEach((name, queue) -> {
+            violations.check(
+                    byName.containsKey(name) && get(name).offset() == queue.offset(),
+                    "the cursor of a queue is at its first unfinished job");
+            queue.check(violations, gaps);
+        });
     }
 }

@@ -2,6 +2,7 @@ package io.walnut.wal.logs.state;
 
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.HeapUsage.Amount;
+import io.walnut.wal.logs.check.Violations;
 import java.util.HashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -115,6 +116,25 @@ public final class HeapMeter {
                 rangeCount += (long) sign * log.compaction().removed().size();
                 rangeBytes += sign * log.compaction().removed().heapBytes();
             }
+        }
+    }
+
+    /** Checks what takes constant time. */
+    public void checkBounds(Violations violations) {
+        violations.check(
+                (logBytes | cursorBytes | producerBytes | rangeBytes | transactionBytes | jobBytes) >= 0,
+                "the meter of the heap agrees with the logs");
+    }
+
+    /** Measures all logs again, and compares the totals. */
+    public void check(Violations violations) {
+        var fresh = new HeapMeter(byId);
+        byId.storedInOrder(0).forEachRemaining(log -> fresh.add(log, 1));
+        HeapUsage expected = fresh.totals();
+        for (HeapUsage.Kind kind : HeapUsage.Kind.values()) {
+            String invariant = "the meter of the heap agrees with the logs";
+            violations.checkEqual(settled.of(kind).count(), expected.of(kind).count(), invariant);
+            violations.checkEqual(settled.of(kind).bytes(), expected.of(kind).bytes(), invariant);
         }
     }
 

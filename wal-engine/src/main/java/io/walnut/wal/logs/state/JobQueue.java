@@ -5,6 +5,7 @@ import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.check.Threshold;
+import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.command.Settlement;
 import io.walnut.wal.logs.gaps.Compaction;
@@ -386,5 +387,47 @@ public final class JobQueue {
             }
         }
         return new QueueInfo(settings, offset(), nextOffset, fresh, held, locked + waiting - held - dead, dead, totals);
+    }
+
+    /** Checks what takes constant time. */
+    void checkBounds(Violations violations, long startOffset, long stableOffset) {
+        violations.checkWithin(offset(), startOffset, nextOffset, "a queue lies within its log");
+        violations.checkWithin(nextOffset, startOffset, stableOffset, "a queue lies within its log");
+        violations.checkEqual(
+                retries.size() + failures.size(), byOffset.size(), "each range of jobs waits for one thing");
+        violations.check(locked >= 0 && waiting >= 0, "the jobs of a queue are counted");
+        violations.checkWithin(unfinished(), byOffset.size(), nextOffset - offset(), "the jobs of a queue are counted");
+    }
+
+    /** Compares the collections and the counters with the table. */
+    void check(Violations violations, OffsetRanges gaps) {
+        Map<Long, Integer> byRequest = new TreeMap<>();
+        long lockedJobs = 0;
+        long jobs = 0;
+        long bytes = 0;
+        long next = 0;
+        for (JobRange range : byOffset.values()) {
+            violations.check(
+                    next <= range.from() && range.from() < range.to() && range.to() <= nextOffset,
+                    "ranges of jobs are delivered and do not overlap");
+            violations.check(gaps.next(range.from()) >= range.to(), "each job has a record");
+            violations.check(
+                    range.equals((isSpent(range) ? failures : retries).floor(range)),
+                    "each range of jobs waits for one thing");
+            violations.check(
+                    range.isLocked() ? range.attempts() > 0 : range.attempts() >= 0 && range.requestId() == 0,
+                    "only a locked job has a request, and it has an attempt");
+            if (range.requestId() != 0) {
+                byRequest.merge(range.requestId(), 1, Integer::sum);
+            }
+            lockedJobs += range.isLocked() ? range.size() : 0;
+            jobs += range.size();
+            bytes += RANGE_BYTES + HeapMeter.stringBytes(range.error());
+            next = range.to();
+        }
+        violations.checkEqual(locked, lockedJobs, "the jobs of a queue are counted");
+        violations.checkEqual(waiting, jobs - lockedJobs, "the jobs of a queue are counted");
+        violations.checkEqual(rangeBytes, bytes, "the heap of jobs is counted");
+        violations.check(requests.equals(byRequest), "the requests of a queue are those of its locks");
     }
 }

@@ -20,6 +20,7 @@ import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.check.Threshold;
+import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.gaps.Compaction;
@@ -598,7 +599,7 @@ public final class LogState extends BatchIndex {
         return new LiveOffsets(localOffset(), compaction().removed());
     }
 
-    private boolean hasPendingRemovals() {
+    public synchronized boolean hasPendingRemovals() {
         return filed != null && !filed.pending().isEmpty();
     }
 
@@ -854,5 +855,54 @@ public final class LogState extends BatchIndex {
     public synchronized void restorePolicy(LogPolicy policy, Compaction compaction) {
         extras().policy = policy;
         extras().compaction = compaction;
+    }
+
+    /** Checks the invariants that need no look at single batches, cursors, producers or jobs. */
+    public synchronized void checkBounds(Violations violations, long stateTimeMs) {
+        long start = startOffset();
+        violations.checkWithin(localOffset(), Math.max(0, start), endOffset(), "the offsets of a log are in order");
+        violations.check(
+                Math.max(createdMs, lastTimestampMs()) <= stateTimeMs, "no log is ahead of the time of the state");
+        violations.check(producers == null || packedProducers == null, "producers are either packed or unpacked");
+        if (extras == null) {
+            return;
+        }
+        violations.check(isWithin(extras.compaction.removed(), start, endOffset()), "the gaps of a log lie within it");
+        if (!extras.archived.isEmpty()) {
+            violations.checkEqual(extras.archived.endOffset(), localOffset(), "the local part follows the archived part");
+            violations.check(!extras.policy.compactByKey(), "a compacted log has no archived records");
+        }
+        for (JobQueue queue : extras.cursors.queues().values()) {
+            queue.checkBounds(violations, start, stableOffset());
+        }
+    }
+
+    private static boolean isWithin(OffsetRanges ranges, long from, long to) {
+        return ranges.size() == 0 || (ranges.from(0) >= from && ranges.to(ranges.size() - 1) <= to);
+    }
+
+    /**
+     * Checks the invariants that {@link #checkBounds} leaves out.
+     *
+     * @param unpacks whether to check a decoded copy of packed producers
+     */
+    public synchronized void check(Violations violations, IndexFiles files, boolean unpacks) {
+        OffsetRanges gaps = compaction().removed();
+        checkBatches(violations, gaps, files);
+        if (producers != null || (unpacks && packedProducers != null)) {
+            producers().check(violations, endOffset());
+        }
+        if (extras != null) {
+            gaps.check(violations);
+            extras.cursors.check(violations, gaps, endOffset());
+            if (extras.transactions != null) {
+                extras.transactions.check(violations, gaps, endOffset());
+            }
+        }
+    }
+
+    @Override
+    public String toString() {
+        return "log '" + name() + "' with the id " + id;
     }
 }

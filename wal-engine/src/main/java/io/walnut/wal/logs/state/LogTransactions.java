@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.state;
 
 import io.walnut.wal.logs.OpenTransaction;
+import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.List;
 import java.util.Map;
@@ -75,5 +76,24 @@ public final class LogTransactions {
 
     long heapBytes() {
         return (long) TRANSACTION_BYTES * byProducer.size() + RANGE_BYTES * ranges;
+    }
+
+    void check(Violations violations, OffsetRanges gaps, long endOffset) {
+        NavigableSet<Long> first = new TreeSet<>();
+        long count = 0;
+        for (OpenTransaction open : byProducer.values()) {
+            OffsetRanges offsets = open.offsets();
+            for (int i = 0; i < offsets.size(); i++) {
+                violations.check(
+                        offsets.to(i) <= Math.min(endOffset, gaps.next(offsets.from(i))),
+                        "the offsets of an open transaction have records");
+            }
+            if (offsets.size() > 0) {
+                first.add(offsets.from(0));
+            }
+            count += offsets.size();
+        }
+        violations.check(firstOffsets.equals(first), "readers stop at the first offset of a transaction");
+        violations.checkEqual(ranges, count, "the ranges of transactions are counted");
     }
 }

@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.state;
 
 import io.walnut.wal.logs.check.Threshold;
+import io.walnut.wal.logs.check.Violations;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -116,6 +117,26 @@ public final class LogsByName {
             next = bound;
             inclusive = true;
         }
+    }
+
+    /** @param namedLogs how many logs must have a name */
+    public void check(Violations violations, LogsById byId, int namedLogs) {
+        byte[] last = LOWEST;
+        long count = 0;
+        for (Map.Entry<byte[], LogState[]> block : blocks.entrySet()) {
+            byte[] bound = block.getKey();
+            violations.check(count == 0 || Arrays.compareUnsigned(last, bound) < 0, "the names of logs are sorted");
+            for (LogState log : block.getValue()) {
+                violations.check(
+                        Arrays.compareUnsigned(last, log.nameBytes) < 0
+                                && Arrays.compareUnsigned(bound, log.nameBytes) <= 0,
+                        "the names of logs are sorted");
+                violations.check(log.equals(byId.get(log.id)), "the logs with a name are those that exist");
+                last = log.nameBytes;
+                count++;
+            }
+        }
+        violations.checkEqual(count, namedLogs, "the logs with a name are those that exist");
     }
 
     private static boolean beginsWith(byte[] name, byte[] prefix) {

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.state;
 
+import io.walnut.wal.logs.check.Violations;
 import java.util.Arrays;
 import java.util.Optional;
 
@@ -57,6 +58,21 @@ public final class NeededLsns {
     /** Returns the log that needs the lowest LSN. */
     public synchronized Optional<LogState> oldest() {
         return size == 0 ? Optional.empty() : Optional.of(heap[0]);
+    }
+
+    public synchronized void check(Violations violations) {
+        for (int at = 0; at < size; at++) {
+            violations.check(
+                    heap[at].heapPlace == at && heap[(at - 1) / 2].neededLsn <= heap[at].neededLsn,
+                    "the logs are ordered by the entries that they need");
+        }
+    }
+
+    public synchronized void check(Violations violations, LogState log) {
+        violations.checkEqual(log.neededLsn, log.firstNeeded(), "the WAL keeps the first batch of each log");
+        violations.check(
+                log.neededLsn == LogState.NEEDS_NONE || (log.heapPlace < size && log.equals(heap[log.heapPlace])),
+                "the WAL keeps the first batch of each log");
     }
 
     private void place(LogState log, int at) {

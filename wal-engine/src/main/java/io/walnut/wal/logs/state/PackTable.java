@@ -5,6 +5,7 @@ import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.archive.PagedExtents;
+import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -214,5 +215,27 @@ public final class PackTable {
 
     public long heapBytes() {
         return heapBytes;
+    }
+
+    public synchronized void check(Violations violations) {
+        PackId last = PackId.NONE;
+        long packs = 0;
+        long stored = 0;
+        long heap = 0;
+        for (PackChunk chunk : chunks) {
+            for (int at = 0; at < chunk.size(); at++) {
+                Pack pack = chunk.get(at).pack();
+                violations.check(
+                        pack.id().compareTo(last) > 0 && pack.id().compareTo(barred) <= 0,
+                        "the ids of packs are sorted and barred");
+                last = pack.id();
+                packs++;
+                stored += pack.bytes();
+            }
+            heap += chunk.heapBytes();
+        }
+        violations.checkEqual(size, packs, "the packs are counted");
+        violations.checkEqual(storedBytes, stored, "the packs are counted");
+        violations.checkEqual(heapBytes, heap, "the heap of packs is counted");
     }
 }

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.state;
 
+import io.walnut.wal.logs.check.Violations;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -146,5 +147,26 @@ public final class ProducerState {
             }
         }
         return 0;
+    }
+
+    void check(Violations violations, long endOffset) {
+        long sequence = window.isEmpty() ? 0 : window.getFirst().sequence;
+        long offset = 0;
+        for (Accepted batch : window) {
+            violations.checkEqual(batch.sequence, sequence, "the sequence of a producer has no gap");
+            violations.checkWithin(
+                    batch.offset, offset, endOffset - batch.count, "the batches of a producer are in its log");
+            sequence += batch.count;
+            offset = batch.offset + batch.count;
+        }
+        violations.checkEqual(nextSequence, sequence, "the sequence of a producer has no gap");
+        violations.check(window.size() <= WINDOW && ended.size() <= EPOCHS + 1, "the history of a producer is bounded");
+        long last = -1;
+        for (Ended each : ended) {
+            long earlier = Integer.toUnsignedLong(each.epoch);
+            violations.checkWithin(
+                    earlier, last + 1, Integer.toUnsignedLong(epoch) - 1, "the epochs of a producer rise");
+            last = earlier;
+        }
     }
 }

@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.state;
 
 import io.walnut.wal.logs.check.Threshold;
+import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import java.util.Collection;
 import java.util.Collections;
@@ -208,5 +209,19 @@ public final class Producers {
     /** Returns an estimate of the heap that the producers take while they are not packed. */
     public long heapBytes() {
         return heapBytes;
+    }
+
+    void check(Violations violations, long endOffset) {
+        long bytes = EMPTY_BYTES;
+        int named = 0;
+        for (ProducerState producer : byId.values()) {
+            producer.check(violations, endOffset);
+            bytes += producer.heapBytes();
+            named += producer.isOpened() ? 1 : 0;
+        }
+        violations.checkEqual(opened, named, "the named producers are counted");
+        violations.checkEqual(heapBytes, bytes, "the heap of producers is counted");
+        violations.check(named <= MAX_OPENED && byId.size() - named <= MAX, "a log keeps its limits of producers");
+        violations.check(idleBelow <= endOffset && forgottenBelow <= endOffset, "a new producer can begin at the end");
     }
 }
