@@ -291,6 +291,14 @@ groups:
           summary: Requests are refused because a member's heap is full.
           description: The leader {{ $labels.instance }} refuses new logs, cursors, producers or compactions. Delete what is no longer used, or raise the heap.
           runbook_url: docs/operate/runbooks.md#walnutheapfull
+      - alert: WalnutStateInvariantBroken
+        expr: walnut_state_broken_invariants > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: A node has found its state inconsistent.
+          description: The state of the logs on {{ $labels.instance }} breaks an invariant, which is a bug in Walnut. The node continues. Keep your backups, and report the bug.
+          runbook_url: docs/operate/runbooks.md#walnutstateinvariantbroken
       - alert: WalnutKafkaGroupsHeapHigh
         expr: walnut_kafka_groups_heap_bytes > 0.8 * walnut_kafka_groups_heap_limit_bytes
         for: 5m

@@ -295,6 +295,16 @@ tests:
         eval_time: 11m
         exp_samples:
           - {labels: '{alertname="WalnutHeapFull", instance="bad"}', value: 1}
+  - name: a broken invariant fires at once
+    interval: 1m
+    input_series:
+      - {series: 'walnut_state_broken_invariants{instance="bad"}', values: 0 1}
+      - {series: 'walnut_state_broken_invariants{instance="good"}', values: 0 0}
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="WalnutStateInvariantBroken", instance="bad"}', value: 1}
   - name: consumer groups come close to their limit
     interval: 1m
     input_series:

@@ -154,6 +154,9 @@ final class NodeGauges {
         metrics.gauge(
                 Metric.WALNUT_INDEX_REPAIRED_FILES,
                 () -> group.logs().indexFiles().map(IndexMaintenance::repairs).orElse(0L));
+        metrics.gauge(
+                Metric.WALNUT_STATE_BROKEN_INVARIANTS,
+                () -> group.logs().pages().index().violations().size());
         metrics.gauge(Metric.WALNUT_STATE_VERSION, () -> group.logs().version());
         metrics.gauge(
                 Metric.WALNUT_INDEX_SIZE_BYTES,

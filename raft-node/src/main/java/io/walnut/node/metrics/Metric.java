@@ -55,6 +55,8 @@ public enum Metric {
     WALNUT_STATE_HEAP_BYTES(CLUSTER, GAUGE, "Estimate of the heap that these items take.", "kind"),
     WALNUT_STATE_HEAP_LIMIT_BYTES(CLUSTER, GAUGE, "Heap that these items may take together on this node."),
     WALNUT_STATE_HEAP_REFUSED_TOTAL(CLUSTER, COUNTER, "Requests and compactions refused with HEAP_FULL."),
+    WALNUT_STATE_BROKEN_INVARIANTS(
+            CLUSTER, GAUGE, "Invariants of the state that this node has found broken since it loaded the state."),
     WALNUT_PAUSED_SECONDS(CLUSTER, GAUGE, "Sum of the pauses of a second or more in which the process did not run."),
     WALNUT_MEMBER_INFO(CLUSTER, GAUGE, "1, with the id of this node.", "member"),
     WALNUT_BUILD_INFO(CLUSTER, GAUGE, "1, with the versions of Walnut and Java.", "java", "version"),

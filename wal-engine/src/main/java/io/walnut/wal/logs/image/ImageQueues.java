@@ -80,7 +80,7 @@ final class ImageQueues {
                     settings,
                     nextOffset,
                     new QueueInfo.Totals(in.varint(), in.varint(), in.varint()),
-                    readRanges(in, nextOffset));
+                    readRanges(in));
             log.withCursors(cursors -> {
                 cursors.addQueue(name, queue);
                 return null;
@@ -88,16 +88,16 @@ final class ImageQueues {
         }
     }
 
-    private static List<JobRange> readRanges(ImageInput in, long nextOffset) throws IOException, MalformedException {
+    private static List<JobRange> readRanges(ImageInput in) throws IOException, MalformedException {
         List<JobRange> ranges = new ArrayList<>();
         long end = 0;
         for (long left = in.varint(); left != 0; left--) {
             long from = end + in.varint();
             long to = from + in.varint();
             int status = in.u8();
-            if (from < end || to <= from || to > nextOffset || status >= STATUSES.size()) {
+            if (from < end || to <= from || status >= STATUSES.size()) {
                 throw new MalformedException("image: jobs from offset " + from + " to " + to + " with the status "
-                        + status + ", expected some between " + end + " and " + nextOffset);
+                        + status + ", expected some from " + end + " on");
             }
             ranges.add(new JobRange(
                     from, to, STATUSES.get(status), (int) in.varint(), in.varint(), in.i64(), in.i64(), text(in)));

@@ -36,7 +36,6 @@ import io.walnut.wal.logs.image.Image.Header;
 import io.walnut.wal.logs.index.FiledBatches;
 import io.walnut.wal.logs.index.IndexFile;
 import io.walnut.wal.logs.state.CursorState;
-import io.walnut.wal.logs.state.Cursors;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.PackTable;
 import io.walnut.wal.logs.state.ProducerCodec;
@@ -237,8 +236,8 @@ public final class ImageReader {
         return new Rewinds(steps);
     }
 
-    // The checks below detect damage before the checksum at the end can be verified. An undamaged image passes all of
-    // them.
+    // The checks below refuse only what the state cannot hold, because damage must not crash the reader before it
+    // reaches the checksum. Invariants are checked after loading: every member would refuse an image that breaks one.
     private static LogState readLog(ImageInput in, int version, long id, byte[] text)
             throws IOException, MalformedException {
         String name = new String(text, StandardCharsets.UTF_8);
@@ -273,7 +272,7 @@ public final class ImageReader {
         if ((further & Image.DELETED) != 0) {
             log.markDeleted(in.varint() - 1);
         }
-        readBatches(in, log, version, start);
+        readBatches(in, log, version);
         if ((flags & Image.FILED) != 0) {
             long firstLsn = in.varint();
             long lastLsn = in.varint();
@@ -305,12 +304,7 @@ public final class ImageReader {
             log.setAttributes(new String(in.text(), StandardCharsets.UTF_8));
         }
         for (long left = (flags & Image.TRANSACTIONS) != 0 ? in.varint() : 0; left != 0; left--) {
-            var open = new OpenTransaction(new ProducerEpoch(in.i64(), in.i32()), readRanges(in));
-            if (open.offsets().next(end) != Long.MAX_VALUE) {
-                throw new MalformedException(
-                        "image: log " + id + " ends at " + end + ", but a transaction has later offsets");
-            }
-            log.join(open);
+            log.join(new OpenTransaction(new ProducerEpoch(in.i64(), in.i32()), readRanges(in)));
         }
         if ((flags & Image.ARCHIVE) != 0) {
             readArchived(in, log, (further & Image.PAGED) != 0);
@@ -325,10 +319,6 @@ public final class ImageReader {
         }
         if ((further & Image.END_WAS_HIDDEN) != 0) {
             log.markEndAsHidden();
-        }
-        if (!log.hasAllBut(log.compaction().removed())) {
-            throw new MalformedException(
-                    "image: log " + id + ": its batches do not have the records from " + start + " to " + end);
         }
         return log;
     }
@@ -412,7 +402,7 @@ public final class ImageReader {
         return ranges.build();
     }
 
-    private static void readBatches(ImageInput in, LogState log, int version, long start)
+    private static void readBatches(ImageInput in, LogState log, int version)
             throws IOException, MalformedException {
         // Memory is allocated only as bytes arrive, so a wrong count leads to the end of the stream and not to a huge
         // allocation.
@@ -425,7 +415,6 @@ public final class ImageReader {
                     || batch.bytes() < 0
                     || batch.lsn() < before.lsn()
                     || batch.timestampMs() < before.timestampMs()
-                    || batch.endOffset() <= start
                     || batch.baseOffset() < before.endOffset()) {
                 throw new MalformedException("image: log " + log.id + ": " + batch + " after " + before);
             }
@@ -463,7 +452,7 @@ public final class ImageReader {
         }
         long writerEpoch = in.varint();
         long count = in.varint();
-        if (writerEpoch < 0 || count < 0 || count > Cursors.MAX) {
+        if (writerEpoch < 0 || count < 0) {
             throw new MalformedException(
                     "image: log " + info.id() + ": writer epoch " + writerEpoch + ", " + count + " cursors");
         }

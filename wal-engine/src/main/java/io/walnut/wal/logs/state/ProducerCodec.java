@@ -91,7 +91,7 @@ public final class ProducerCodec {
         long first = in.varint();
         long count = version > 3 ? first >> 1 : first;
         boolean idle = version > 3 && (first & 1) != 0;
-        if (count < 0 || count > Producers.MAX + (version < 3 ? 0 : Producers.MAX_OPENED)) {
+        if (count < 0) {
             throw new MalformedException("image: log " + logId + ": " + count + " producers");
         }
         if (count == 0 && !idle) {
