@@ -185,6 +185,10 @@ public final class KeyIndex implements AutoCloseable {
         long logId = live.log().id();
         long end = pages.index().stableOffset(logId).orElse(0);
         HeapKeys tail = takeTail(logId, from);
+        if (tail.offsets.size() == HeapKeys.maxKeys() && live.count(from, end) < HeapKeys.maxKeys()) {
+            // It is full of removed records. The live ones may be too few for the indexer to ever write a file.
+            tail = new HeapKeys(from);
+        }
         try {
             if (live.count(tail.toOffset, end) <= HeapKeys.maxKeys()) {
                 tail.extend(new RecordScan(pages, logId), end, () -> environment.nanoTime() - deadlineNanos > 0);

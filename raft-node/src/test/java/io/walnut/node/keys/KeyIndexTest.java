@@ -171,6 +171,20 @@ class KeyIndexTest {
         }
     }
 
+    /** Such a log never has enough records for a file, so all its keys pass through the tail. */
+    @Test
+    void aShortLogWithEverNewKeysIsStillSearchedAfterItsTailHasFilled() throws Exception {
+        try (KeyIndex index = open()) {
+            for (int from = 0; from < HeapKeys.maxKeys() + 1000; from += 200) {
+                apply(new Command.Trim("a", 1, end()));
+                newest.clear();
+                fill(from, from + 200);
+                check(index, IntStream.of(from / 2, from, from + 199));
+            }
+        }
+        assertThat(files()).isEmpty();
+    }
+
     @Test
     void aLookupAfterARestartReadsOnlyItsRecord() throws Exception {
         fill(0, 40_000);
