@@ -3,6 +3,7 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.RecordTimes;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.index.LogBatches;
 import io.walnut.wal.logs.state.LogState;
 import java.io.UncheckedIOException;
@@ -93,7 +94,7 @@ public record IndexPage(List<Entry> entries, Position next, long lastLsn) {
             LogState log = logs.next();
             if (log.overlaps(request.fromLsn, request.toLsn)) {
                 Position start = log.id == request.after.logId ? request.after : new Position(log.id, 0, 0);
-                next = searched++ == MAX_LOGS
+                next = searched++ == Threshold.INDEX_STEP_BATCHES.or(MAX_LOGS)
                         ? start
                         : index.readStored(log.id, view -> readLog(view, request, start, entries))
                                 .orElse(Position.END);
@@ -111,9 +112,9 @@ public record IndexPage(List<Entry> entries, Position next, long lastLsn) {
                     entries.add(new Entry(start.logId, batch.batch()));
                     at[0] = new Position(start.logId, batch.lsn, batch.endOffset);
                 }
-                return entries.size() < MAX_BATCHES;
+                return entries.size() < Threshold.INDEX_STEP_BATCHES.or(MAX_BATCHES);
             });
-            return entries.size() < MAX_BATCHES ? Position.END : at[0];
+            return entries.size() < Threshold.INDEX_STEP_BATCHES.or(MAX_BATCHES) ? Position.END : at[0];
         } catch (UncheckedIOException e) {
             // The block may have only dead batches, or those of other logs.
             return log.isKnownToResumeAt(request.toLsn, at[0].offset) ? Position.END : at[0];

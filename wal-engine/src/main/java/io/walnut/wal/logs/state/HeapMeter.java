@@ -60,9 +60,11 @@ public final class HeapMeter {
 
     /** Returns the heap that a string takes. */
     public static int stringBytes(String text) {
-        return text.isEmpty()
-                ? 0
-                : 24 + arrayBytes(text.chars().allMatch(c -> c < 256) ? text.length() : 2 * text.length());
+        int bits = 0;
+        for (int i = 0; i < text.length(); i++) {
+            bits |= text.charAt(i);
+        }
+        return text.isEmpty() ? 0 : 24 + arrayBytes(bits < 256 ? text.length() : 2 * text.length());
     }
 
     /** Returns about the heap that this many new logs of a series take, if they have settings. */
