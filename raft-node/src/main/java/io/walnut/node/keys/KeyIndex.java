@@ -37,7 +37,7 @@ public final class KeyIndex implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
     private static final Duration RETRY_PAUSE = Duration.ofMillis(10);
     private static final Duration STOP_TIME = Duration.ofSeconds(2);
-    
+
     /** The cache has space for this many full tails. */
     private static final int CACHED_TAILS = 4;
     /** An empty tail takes as much memory as this many keys. */

@@ -146,7 +146,9 @@ final class KeyCompaction {
 
     /** Leaves half of the free space to the appends. */
     private boolean hasSpaceToSort(long records) {
-        return records <= Threshold.SORTED_RECORDS.or(bounds.directory.toFile().getUsableSpace() / 2 / SupersededOffsets.BYTES_PER_RECORD);
+        return records
+                <= Threshold.SORTED_RECORDS.or(
+                        bounds.directory.toFile().getUsableSpace() / 2 / SupersededOffsets.BYTES_PER_RECORD);
     }
 
     /** Returns false, and has removed nothing, if the keys could not be sorted. */

@@ -99,7 +99,9 @@ public final class RetentionScheduler implements AutoCloseable {
         this.clock = clock;
         this.logsPerCommand = Threshold.LOGS_PER_COMMAND.or(Math.min(4096, entryBytes / Command.Retain.DUE_BYTES));
         this.bounds = new KeyCompaction.Bounds(
-                Threshold.COMPACTION_KEY_BYTES.or(heapBytes / 16), Threshold.COMPACTION_RANGES.or(entryBytes / (2 * Long.BYTES) - 2 * DeleteHolds.MAX), directory);
+                Threshold.COMPACTION_KEY_BYTES.or(heapBytes / 16),
+                Threshold.COMPACTION_RANGES.or(entryBytes / (2 * Long.BYTES) - 2 * DeleteHolds.MAX),
+                directory);
         repeat(retention, this::expire);
         repeat(retention, () -> producers.round(pages.index(), this::tick, this::apply));
         repeat(compaction, this::compactWhatIsDue);

@@ -77,10 +77,7 @@ final class ImageQueues {
             }
             long nextOffset = in.varint();
             var queue = new JobQueue(
-                    settings,
-                    nextOffset,
-                    new QueueInfo.Totals(in.varint(), in.varint(), in.varint()),
-                    readRanges(in));
+                    settings, nextOffset, new QueueInfo.Totals(in.varint(), in.varint(), in.varint()), readRanges(in));
             log.withCursors(cursors -> {
                 cursors.addQueue(name, queue);
                 return null;

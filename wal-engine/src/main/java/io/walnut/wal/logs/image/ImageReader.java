@@ -402,8 +402,7 @@ public final class ImageReader {
         return ranges.build();
     }
 
-    private static void readBatches(ImageInput in, LogState log, int version)
-            throws IOException, MalformedException {
+    private static void readBatches(ImageInput in, LogState log, int version) throws IOException, MalformedException {
         // Memory is allocated only as bytes arrive, so a wrong count leads to the end of the stream and not to a huge
         // allocation.
         long count = in.varint();

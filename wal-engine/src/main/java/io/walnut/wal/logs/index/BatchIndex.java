@@ -359,7 +359,8 @@ public class BatchIndex {
         violations.check(
                 !filed.pending().isEmpty()
                         || (live.next(localOffset) < heapOffset()
-                                && !files.overlapping(filed.firstLsn(), filed.firstLsn()).isEmpty()),
+                                && !files.overlapping(filed.firstLsn(), filed.firstLsn())
+                                        .isEmpty()),
                 "the first live batch outside the heap is in an index file");
     }
 }

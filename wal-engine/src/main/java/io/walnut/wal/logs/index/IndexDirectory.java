@@ -178,7 +178,9 @@ public final class IndexDirectory implements Closeable {
         synchronized (open) {
             if (!closed && open.putIfAbsent(name, handle) == null) {
                 handle.users++;
-                evicted = open.size() > Threshold.OPEN_INDEX_FILES.or(MAX_OPEN) ? open.pollFirstEntry().getValue() : null;
+                evicted = open.size() > Threshold.OPEN_INDEX_FILES.or(MAX_OPEN)
+                        ? open.pollFirstEntry().getValue()
+                        : null;
             }
         }
         release(evicted);

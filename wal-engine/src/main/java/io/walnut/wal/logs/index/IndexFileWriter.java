@@ -93,7 +93,8 @@ public final class IndexFileWriter implements Closeable {
             return;
         }
         Block leaf = levels.getFirst();
-        if (leaf.end > HEADER_BYTES && leaf.end + Varint.size(logId - logIdInLeaf) + Varint.size(chunkBytes) + chunkBytes > leafBytes) {
+        if (leaf.end > HEADER_BYTES
+                && leaf.end + Varint.size(logId - logIdInLeaf) + Varint.size(chunkBytes) + chunkBytes > leafBytes) {
             closeBlock(0);
         }
         if (leaf.end == HEADER_BYTES) {

@@ -73,7 +73,9 @@ public final class IdleProducers {
             LogState log = logs.next();
             Due due = log.readProducers(known -> due(log, known, beforeMs, index.transactions));
             if (due.any) {
-                if (steps.isEmpty() || step.size() == Threshold.LOGS_PER_COMMAND.or(LOGS_PER_COMMAND) || producers >= PRODUCERS_PER_COMMAND) {
+                if (steps.isEmpty()
+                        || step.size() == Threshold.LOGS_PER_COMMAND.or(LOGS_PER_COMMAND)
+                        || producers >= PRODUCERS_PER_COMMAND) {
                     step = new ArrayList<>();
                     steps.add(step);
                     producers = 0;

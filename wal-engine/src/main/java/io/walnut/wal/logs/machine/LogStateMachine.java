@@ -124,7 +124,6 @@ public final class LogStateMachine implements LogSeries.Logs {
     private final DeletedLogs deleted = new DeletedLogs(this);
     private final List<Listener> listeners = new CopyOnWriteArrayList<>();
     private final Violations violations = new Violations(LogStateMachine::report);
-    private final Consumer<LogState> boundsCheck = log -> checkBounds(log, violations);
 
     /** The logs with pending removals, each once. Includes deleted ones. */
     final Queue<LogState> withRemovals = new LinkedBlockingQueue<>();
@@ -180,7 +179,7 @@ public final class LogStateMachine implements LogSeries.Logs {
         nextLsn = lsn + 1;
         updateCatalogVersion();
         for (LogState log : byId.changed) {
-            violations.in(log, boundsCheck);
+            violations.in(log, changed -> checkBounds(changed, violations));
             reschedule(log);
             for (Listener listener : listeners) {
                 listener.changed(log.id);

@@ -65,7 +65,8 @@ public final class PagePlanner {
         this.heapExtents = heapExtents;
         this.smallBytes = smallBytes;
         this.entryBytes = entryBytes;
-        this.pageExtents = Math.min(Threshold.PAGE_EXTENTS.or(ExtentPage.MAX_EXTENTS), entryBytes / 2 / ExtentPage.MAX_EXTENT_BYTES);
+        this.pageExtents = Math.min(
+                Threshold.PAGE_EXTENTS.or(ExtentPage.MAX_EXTENTS), entryBytes / 2 / ExtentPage.MAX_EXTENT_BYTES);
     }
 
     /** Returns the next command, which must be applied before the next call. Empty if nothing is due. */
@@ -74,7 +75,8 @@ public final class PagePlanner {
         if (index.version() < StateVersion.ARCHIVE_PAGES) {
             return Optional.empty();
         }
-        int limit = Threshold.HEAP_EXTENTS.or(Math.clamp(heapExtents / Math.max(1, index.size()), LEAST_IN_HEAP, MOST_IN_HEAP));
+        int limit = Threshold.HEAP_EXTENTS.or(
+                Math.clamp(heapExtents / Math.max(1, index.size()), LEAST_IN_HEAP, MOST_IN_HEAP));
         if (Math.abs(nowMs - retriedMs) >= RETRY_MS) {
             retriedMs = nowMs;
             unreadable.clear();

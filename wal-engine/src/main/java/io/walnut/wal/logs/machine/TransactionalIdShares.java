@@ -62,7 +62,8 @@ public final class TransactionalIdShares {
 
     /** Returns the number of ids above which the table is crowded. They take at most about a quarter of the heap's limit. */
     public static int capacity(long heapLimitBytes) {
-        return Threshold.TRANSACTIONAL_IDS.or(Math.clamp(heapLimitBytes / 4 / USUAL_ID_BYTES, 1000, TransactionTable.MAX_IDS / 10 * 9));
+        return Threshold.TRANSACTIONAL_IDS.or(
+                Math.clamp(heapLimitBytes / 4 / USUAL_ID_BYTES, 1000, TransactionTable.MAX_IDS / 10 * 9));
     }
 
     /** Returns the commands that forget the oldest ids of the largest users, down to 95% of the capacity. Open transactions stay. */

@@ -257,7 +257,9 @@ public final class JobQueue {
 
     /** Returns how many new jobs the limits allow. Those that are due again are always delivered. */
     public long room() {
-        return waiting >= Threshold.WAITING_JOBS.or(MAX_WAITING) ? 0 : Math.max(0, Threshold.LOCKED_JOBS.or(MAX_LOCKED) - locked);
+        return waiting >= Threshold.WAITING_JOBS.or(MAX_WAITING)
+                ? 0
+                : Math.max(0, Threshold.LOCKED_JOBS.or(MAX_LOCKED) - locked);
     }
 
     /** Returns the number of jobs that a settlement would change, which is less than it names if its receipt is no longer valid. */

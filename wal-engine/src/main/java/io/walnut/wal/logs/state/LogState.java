@@ -869,7 +869,8 @@ public final class LogState extends BatchIndex {
         }
         violations.check(isWithin(extras.compaction.removed(), start, endOffset()), "the gaps of a log lie within it");
         if (!extras.archived.isEmpty()) {
-            violations.checkEqual(extras.archived.endOffset(), localOffset(), "the local part follows the archived part");
+            violations.checkEqual(
+                    extras.archived.endOffset(), localOffset(), "the local part follows the archived part");
             violations.check(!extras.policy.compactByKey(), "a compacted log has no archived records");
         }
         for (JobQueue queue : extras.cursors.queues().values()) {

@@ -2,8 +2,9 @@ package io.walnut.wal.logs.machine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.wal.logs.QueueSettings;
+import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.BatchSummary;
@@ -16,7 +17,6 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.index.IndexFiles;
 import io.walnut.wal.logs.state.LogState;
-import io.walnut.wal.logs.LogPolicy;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.nio.ByteBuffer;
