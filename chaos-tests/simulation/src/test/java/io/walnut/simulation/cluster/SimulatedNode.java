@@ -12,7 +12,9 @@ import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.simulation.SimulatedEnvironment;
+import io.walnut.simulation.model.StateRules;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -20,16 +22,24 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /** A machine that runs the real {@link LogGroup} and {@link NodeService}. Only the driver may start and crash it. */
 public final class SimulatedNode {
-    private static final long HEAP_BYTES = 256 << 20;
+    public static final long LARGE_HEAP_BYTES = 256 << 20;
 
     public final String id;
     public final SimulatedEnvironment environment;
     public final NodeConfig config;
     public final MemberDisk disk;
     public boolean diskFull;
+
+    /** Takes effect at the next start. */
+    public long heapBytes = LARGE_HEAP_BYTES;
+
+    /** Is given the state after each command that this node has applied. */
+    public Consumer<LogStateMachine> afterCommand = _ -> {};
+
     public ArchiveAlarms alarms = ArchiveAlarms.NONE;
 
     /** The newest version of the state that the leader hears from this node. */
@@ -73,6 +83,10 @@ public final class SimulatedNode {
         }
     }
 
+    public Path keyDirectory() {
+        return disk.directory.resolve("keys");
+    }
+
     public boolean isRunning() {
         return running != null && !member.stopped;
     }
@@ -87,7 +101,7 @@ public final class SimulatedNode {
         ObjectStore store = group.store.client(environment, () -> started.stopped);
         var logs = new LogGroup(
                 started,
-                new LogGroup.Resources(HEAP_BYTES, disk.directory, disk.directory.resolve("keys"), Optional.of(store)),
+                new LogGroup.Resources(heapBytes, disk.directory, keyDirectory(), Optional.of(store)),
                 config,
                 metrics);
         var service = new NodeService(
@@ -148,7 +162,25 @@ public final class SimulatedNode {
     public void takeSnapshot(boolean clean) throws IOException {
         if (member.applied >= 0) { // as in a real node
             disk.takeSnapshot(member.state, member.applied, clean);
+            checkSnapshot(disk.snapshot().orElseThrow());
         }
+    }
+
+    /** Few snapshots are ever loaded by a node, so each one is loaded here. */
+    private void checkSnapshot(MemberDisk.Snapshot snapshot) throws IOException {
+        StateRules.checkSnapshot(
+                snapshot.image().newInput(),
+                snapshot.files(),
+                group.newDirectory(),
+                StateRules.answers(member.state.index()));
+        if (member.applied == group.commitIndex()) {
+            StateRules.checkSameAsReplica(member.state.index(), group.model);
+        }
+    }
+
+    void checkState(LogStateMachine state) {
+        StateRules.checkInvariants(id, state);
+        afterCommand.accept(state);
     }
 
     /** Returns false unless this is a running follower that is behind the leader. */

@@ -1,0 +1,220 @@
+package io.walnut.simulation.model;
+
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import io.walnut.wal.logs.JobRange;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.check.Threshold;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.QueueRequest;
+import io.walnut.wal.logs.machine.Queues;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedSet;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+
+/** The limits that the manual gives for the producers, cursors, jobs and transactional ids, as the seed has lowered them. */
+public final class ModelLimits {
+    public final int maxProducers = Threshold.PRODUCERS.or(10_000);
+    public final int maxNamedProducers = Threshold.NAMED_PRODUCERS.or(1_000);
+    public final int maxCursors = Threshold.CURSORS.or(1_000);
+    public final int maxLockedJobs = Threshold.LOCKED_JOBS.or(10_000);
+    public final int maxWaitingJobs = Threshold.WAITING_JOBS.or(100_000);
+    public final int crowdedTransactionalIds = Threshold.TRANSACTIONAL_IDS.or(1_000);
+
+    private final Model model;
+    private final Map<Long, Producers> producers = new HashMap<>();
+    private final Map<Queues.Id, Long> nextJobs = new HashMap<>();
+    private final Set<String> transactionalIds = new TreeSet<>();
+    private final Map<String, Integer> idsByFamily = new HashMap<>();
+
+    private static final class Producers {
+        /** Begins with the one that was used least recently. */
+        final SequencedSet<Long> unnamed = new LinkedHashSet<>();
+
+        final Set<Long> named = new HashSet<>();
+        final Set<Long> evicted = new HashSet<>();
+    }
+
+    ModelLimits(Model model) {
+        this.model = model;
+    }
+
+    private Producers of(long logId) {
+        return producers.computeIfAbsent(logId, _ -> new Producers());
+    }
+
+    public boolean remembers(ModelLog log, long producerId) {
+        return of(log.id).unnamed.contains(producerId) || of(log.id).named.contains(producerId);
+    }
+
+    /** Returns whether a log has ever forgotten this producer because it had too many. */
+    public boolean hasEvicted(ModelLog log, long producerId) {
+        return of(log.id).evicted.contains(producerId);
+    }
+
+    /** Returns whether a log of this name has forgotten any producer for that reason. It may then also refuse one that began earlier. */
+    public boolean hasEvicted(String name) {
+        return model.named(name).anyMatch(log -> !of(log.id).evicted.isEmpty());
+    }
+
+    /** Returns whether a queue has so many unfinished jobs that it may deliver no new ones. */
+    public boolean holdsBackJobs(ModelLog log, String queue) {
+        return jobs(log.id, queue, true) >= maxLockedJobs || jobs(log.id, queue, false) >= maxWaitingJobs;
+    }
+
+    private long jobs(long logId, String queue, boolean locked) {
+        return new Queues(model.replica)
+                .unfinished(logId, queue).stream()
+                        .filter(range -> range.isLocked() == locked)
+                        .mapToLong(JobRange::size)
+                        .sum();
+    }
+
+    /** Judges a command after the rest of the model has taken it in. */
+    void judge(Command command, Result result) {
+        if (result instanceof Result.Rejected(Result.Rejection rejection)) {
+            judgeRefusal(command, rejection);
+            if (command instanceof Command.ResolveProducer resolve
+                    && remembered(resolve.logId()).contains(resolve.producerId())) {
+                use(resolve.logId(), resolve.producerId()); // only the epoch was forgotten
+            }
+        } else {
+            accept(command, result);
+        }
+        for (ModelLog log : model.logs()) {
+            Producers expected = of(log.id);
+            Set<Long> found = remembered(log.id);
+            check(
+                    found.size() == expected.unnamed.size() + expected.named.size()
+                            && found.stream().allMatch(id -> remembers(log, id)),
+                    "a log remembers its recent producers",
+                    () -> log.name + " has " + found.stream().sorted().toList() + ", expected " + expected.unnamed
+                            + " and " + expected.named.size() + " named ones");
+            check(
+                    log.cursors.size() <= maxCursors && expected.named.size() <= maxNamedProducers,
+                    "a log keeps its limits",
+                    () -> log.name);
+            for (String queue : model.queues.of(log)) {
+                nextJobs.put(
+                        new Queues.Id(log.id, queue),
+                        model.queues.info(log, queue, 0).nextOffset());
+            }
+        }
+    }
+
+    private Set<Long> remembered(long logId) {
+        return model.replica.producers(logId).stream()
+                .map(info -> info.producer().producerId())
+                .collect(Collectors.toSet());
+    }
+
+    private void judgeRefusal(Command command, Result.Rejection rejection) {
+        boolean justified = switch (rejection.reason()) {
+            case TOO_MANY_PRODUCERS ->
+                command instanceof Command.OpenProducer open
+                        && of(open.logId()).named.size() == maxNamedProducers
+                        && !of(open.logId()).named.contains(open.producerId());
+            case TOO_MANY_CURSORS ->
+                switch (command) {
+                    case Command.CommitCursor commit ->
+                        lacksRoom(model.find(commit.name()).orElseThrow(), commit.cursor());
+                    case Command.Lease lease -> lacksRoom(model.log(lease.logId()), lease.cursor());
+                    case Command.Transaction atomic ->
+                        atomic.moves().stream().anyMatch(move -> lacksRoom(model.log(move.logId()), move.cursor()));
+                    default -> false;
+                };
+            default -> true;
+        };
+        check(justified, "a limit refuses only what exceeds it", rejection::message);
+    }
+
+    private boolean lacksRoom(ModelLog log, String cursor) {
+        return log.cursors.size() == maxCursors && !log.cursors.containsKey(cursor);
+    }
+
+    private void accept(Command command, Result result) {
+        switch (command) {
+            case Command.Append append -> appended(append.items(), (Result.Appends) result);
+            case Command.Transaction atomic -> appended(atomic.items(), (Result.Appends) result);
+            case Command.ResolveProducer resolve -> use(resolve.logId(), resolve.producerId());
+            case Command.OpenProducer open
+            when open.remove() -> {
+                if (of(open.logId()).named.remove(open.producerId())) {
+                    use(open.logId(), open.producerId());
+                }
+            }
+            case Command.OpenProducer open -> {
+                of(open.logId()).unnamed.remove(open.producerId());
+                of(open.logId()).named.add(open.producerId());
+            }
+            case Command.ForgetProducers forget ->
+                forget.logIds().forEach(id -> of(id).unnamed.retainAll(remembered(id)));
+            case Command.UseQueues use
+            when use.requests().size() == 1 && use.requests().getFirst() instanceof QueueRequest.Take take ->
+                took(take, ((Result.Queues) result).outcomes().getFirst().taken());
+            case Command.InitTransactions init ->
+                idsByFamily.merge(family(init.id()), transactionalIds.add(init.id()) ? 1 : 0, Integer::sum);
+            case Command.ExpireTransactions expire
+            when expire.idleMs() > 0 && expire.idleMs() < Duration.ofDays(7).toMillis() -> evicted();
+            case Command.ExpireTransactions _ -> transactionalIds.removeIf(this::isForgotten);
+            default -> {}
+        }
+    }
+
+    private void appended(List<Command.AppendItem> items, Result.Appends result) {
+        for (int slot = 0; slot < items.size(); slot++) {
+            Command.AppendItem item = items.get(slot);
+            if (item.producerId() != 0
+                    && result.outcomes().get(slot) instanceof Result.Appended batch
+                    && !batch.duplicate()) {
+                use(item.logId(), item.producerId());
+            }
+        }
+    }
+
+    private void use(long logId, long producerId) {
+        Producers known = of(logId);
+        if (!known.named.contains(producerId)) {
+            known.unnamed.addLast(producerId);
+            if (known.unnamed.size() > maxProducers) {
+                known.evicted.add(known.unnamed.removeFirst());
+            }
+        }
+    }
+
+    private boolean isForgotten(String transactionalId) {
+        return model.replica.transaction(transactionalId).isEmpty();
+    }
+
+    /** The eviction may have been planned before other ids were forgotten, so the shares are those of all ids so far. */
+    private void evicted() {
+        for (String id : transactionalIds.stream().filter(this::isForgotten).toList()) {
+            check(
+                    idsByFamily.get(family(id)) > crowdedTransactionalIds / 4,
+                    "only the largest users lose transactional ids",
+                    () -> id);
+            transactionalIds.remove(id);
+        }
+    }
+
+    private static String family(String transactionalId) {
+        return transactionalId.replaceAll("\\d", "");
+    }
+
+    private void took(QueueRequest.Take take, List<JobRange> taken) {
+        if (!taken.isEmpty() && taken.getLast().to() > nextJobs.get(new Queues.Id(take.logId(), take.queue()))) {
+            check(
+                    jobs(take.logId(), take.queue(), true) <= maxLockedJobs
+                            && jobs(take.logId(), take.queue(), false) < maxWaitingJobs,
+                    "a queue at its limits delivers no new job",
+                    taken::toString);
+        }
+    }
+}

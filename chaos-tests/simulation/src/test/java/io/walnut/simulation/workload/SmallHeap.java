@@ -1,0 +1,254 @@
+package io.walnut.simulation.workload;
+
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import io.walnut.node.service.CursorUpdate;
+import io.walnut.node.service.Delivery;
+import io.walnut.node.service.JobOperations;
+import io.walnut.node.service.NewBatch;
+import io.walnut.node.service.OffsetSpec;
+import io.walnut.node.service.QueueOperations;
+import io.walnut.node.service.ServiceException;
+import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.wal.logs.HeapUsage;
+import io.walnut.wal.logs.HeapUsage.Kind;
+import io.walnut.wal.logs.JobRange;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Settlement;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.machine.Queues;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+
+/**
+ * In some seeds, the nodes have a tiny heap until all faults end. One client fills it, and a consumer fails all its jobs. See "The limit of
+ * the heap" in docs/operate/operations.md.
+ */
+public final class SmallHeap implements Activity {
+    /** The state may take this part of a heap that is too small for the node itself. */
+    private static final int HEAP_PER_LIMIT = 8;
+
+    private static final int JOB_BYTES = 784;
+
+    /** What commands that were admitted together, and those that cannot be refused, may add. */
+    private static final int SLACK_BYTES = 6_000;
+
+    private static final String QUEUE = "failing";
+    private static final String BACKLOG = "backlog";
+    private static final List<String> HOARDS = List.of("h0", "h1", "h2", "h3");
+
+    private final Scene scene;
+    private final SimulatedClient hoarder;
+    private final SimulatedClient consumer;
+
+    /** 0 if the heap is large. */
+    private final long limitBytes;
+
+    public SmallHeap(Scene scene) {
+        this.scene = scene;
+        this.hoarder = new SimulatedClient(scene, "The hoarder");
+        this.consumer = new SimulatedClient(scene, "The failing consumer");
+        long chosen = Scene.pick(scene.scheduler.random(), List.of(0, 0, 0, 0, 0, 0, 0, 0, 12_000, 24_000));
+        // A restored cluster might begin above the limit.
+        this.limitBytes = scene.model.index() < 2 ? chosen : 0;
+        if (limitBytes > 0) {
+            scene.scheduler.say("The limit of the heap is " + limitBytes + " bytes.");
+            for (SimulatedNode node : scene.group.nodes) {
+                node.heapBytes = HEAP_PER_LIMIT * limitBytes;
+                node.afterCommand = state -> checkUsage(node, state.heapUsage());
+            }
+        }
+    }
+
+    /** Returns whether the cluster may answer HEAP_FULL, or deliver no new jobs because of its heap. */
+    public static boolean mayRefuse(Scene scene) {
+        return scene.group.nodes.stream().anyMatch(node -> node.heapBytes < SimulatedNode.LARGE_HEAP_BYTES);
+    }
+
+    private void checkUsage(SimulatedNode node, HeapUsage usage) {
+        check(
+                usage.jobs().count() * JOB_BYTES <= limitBytes / 2
+                        && usage.bytes() <= limitBytes * 12 / 10 + SLACK_BYTES,
+                "a node stays under the limit of its heap",
+                () -> node.id + " has " + usage);
+    }
+
+    /** The events have their weights in every seed, because the weights must not differ between the clusters of a run. */
+    @Override
+    public List<Event> events() {
+        return List.of(ifSmall(3, hoarder, this::hoard), ifSmall(2, consumer, this::failJobs));
+    }
+
+    private Event ifSmall(int weight, SimulatedClient client, SimulatedClient.Task task) {
+        return new Event(weight, random -> {
+            if (limitBytes > 0) {
+                client.start(random, task);
+            }
+        });
+    }
+
+    // ---- logs, cursors and producers
+
+    private void hoard(RandomGenerator random) throws Exception {
+        String name = Scene.pick(random, HOARDS);
+        if (scene.model.find(name).isEmpty()) {
+            hoarder.say("creates " + name);
+            add(Kind.LOGS, (node, call) -> node.service().logs().create(call, name, Map.of(), false));
+        }
+        LogInfo log = hoarder.describe(name);
+        if (random.nextInt(10) == 0) {
+            hoarder.say("deletes " + name);
+            neverFull(hoarder, (node, call) -> {
+                node.service().logs().delete(call, name, log.id(), true);
+                return null;
+            });
+            return;
+        }
+        hoarder.say("adds cursors and a producer to " + name);
+        long producerId = random.nextLong(1, Long.MAX_VALUE);
+        add(
+                Kind.PRODUCERS,
+                (node, call) -> node.service().producers().open(call, name, log.id(), producerId, 0, false));
+        Map<String, Long> cursors = scene.model.log(log.id()).cursors;
+        while (cursors.size() < 10) {
+            String cursor = (scene.newValue() + "x".repeat(255)).substring(0, 255);
+            add(
+                    Kind.CURSORS,
+                    (node, call) ->
+                            node.service().cursors().lease(call, name, log.id(), cursor, cursor, 1, Command.NO_EPOCH));
+        }
+        hoarder.environment.sleep(Duration.ofMillis(2));
+        var update = new CursorUpdate(name, cursors.keySet().iterator().next(), 0, OptionalLong.empty(), 0);
+        neverFull(hoarder, (node, call) -> node.service().cursors().commit(call, log.id(), update));
+    }
+
+    /** Judges the answer if no other command came between the look at the node's heap and its decision. */
+    private void add(Kind kind, SimulatedClient.Request<?> request) throws Exception {
+        hoarder.call(1, (node, call) -> {
+            long index = node.member().appliedIndex();
+            HeapUsage usage = node.member().logs().pages().index().heapUsage();
+            try {
+                request.send(node, call);
+            } catch (ServiceException e) {
+                if (e.code() == ServiceException.Code.HEAP_FULL && node.member().appliedIndex() == index) {
+                    check(!hasRoom(usage, kind, SLACK_BYTES), "only a full heap refuses", usage::toString);
+                }
+                throw e;
+            }
+            if (node.member().appliedIndex() == index + 1) {
+                // Batches can move into a file at any time.
+                check(
+                        hasRoom(usage, kind, -usage.batches().bytes()),
+                        "a full heap refuses what is new",
+                        usage::toString);
+            }
+            return null;
+        });
+    }
+
+    private boolean hasRoom(HeapUsage usage, Kind kind, long moreBytes) {
+        long bytes = usage.bytes() - usage.jobs().bytes() + usage.jobs().count() * JOB_BYTES + moreBytes;
+        return bytes < (usage.of(kind).bytes() < limitBytes / 20 ? limitBytes * 12 / 10 : limitBytes);
+    }
+
+    private <T> T neverFull(SimulatedClient client, SimulatedClient.Request<T> request) throws Exception {
+        try {
+            return client.call(request);
+        } catch (ServiceException e) {
+            check(e.code() != ServiceException.Code.HEAP_FULL, "consumers go on with a full heap", e::getMessage);
+            throw e;
+        }
+    }
+
+    // ---- jobs
+
+    private void failJobs(RandomGenerator random) throws Exception {
+        if (scene.model.version() < StateVersion.QUEUES) {
+            return;
+        }
+        if (scene.model
+                .find(BACKLOG)
+                .filter(log -> log.cursors.containsKey(QUEUE))
+                .isEmpty()) {
+            createBacklog();
+        }
+        for (int round = 0; round < 3; round++) {
+            List<JobOperations.Answer> answers = take().stream()
+                    .map(job -> new JobOperations.Answer(
+                            job.receipt().toString(),
+                            Settlement.Outcome.RELEASE,
+                            random.nextInt(3) == 0 ? 0 : 60_000,
+                            "\u20ac".repeat(JobRange.MAX_ERROR_LENGTH)))
+                    .toList();
+            consumer.say("takes and releases " + answers.size() + " jobs");
+            if (!answers.isEmpty()) {
+                neverFull(
+                        consumer,
+                        (node, call) -> node.service().jobs().settle(call, BACKLOG, QUEUE, answers, List.of()));
+            }
+        }
+    }
+
+    private void createBacklog() throws Exception {
+        consumer.say("fills " + BACKLOG + ", and creates its queue");
+        consumer.call((node, call) -> node.service().logs().create(call, BACKLOG, Map.of(), true));
+        List<WrittenRecord> records = Stream.generate(() -> new WrittenRecord(null, scene.newValue()))
+                .limit(20)
+                .toList();
+        NewBatch batch = consumer.batch(BACKLOG, records, null, OptionalLong.empty());
+        consumer.appendOnce(1, batch);
+        var changes = new QueueOperations.Changes(
+                OptionalLong.of(30_000),
+                OptionalLong.of(1_000),
+                OptionalLong.of(0),
+                OptionalLong.of(0),
+                Optional.of(""));
+        consumer.call(
+                (node, call) -> node.service().queues().configure(call, BACKLOG, QUEUE, changes, OffsetSpec.START));
+    }
+
+    private List<Delivery.Job> take() throws Exception {
+        var demand = new JobOperations.Demand(10, JobOperations.MAX_BYTES, Settlement.DEFAULT_DURATION, 0);
+        return neverFull(consumer, (node, call) -> {
+            long index = node.member().appliedIndex();
+            boolean due = hasDueJob(node.member().logs().pages().index());
+            Optional<Delivery> delivery = node.service().jobs().take(call, BACKLOG, QUEUE, demand);
+            check(
+                    delivery.isPresent() || !due || node.member().appliedIndex() > index + 1,
+                    "consumers go on with a full heap",
+                    () -> "a job that is due again was not delivered");
+            return delivery.isEmpty() ? List.of() : delivery.get().jobs();
+        });
+    }
+
+    private boolean hasDueJob(LogStateMachine state) {
+        long surelyMs = scene.scheduler.millis() - scene.model.clockSlackMs - 1000;
+        return state.describe(BACKLOG).stream()
+                .flatMap(log -> new Queues(state).unfinished(log.id(), QUEUE).stream())
+                .anyMatch(range -> !range.isLocked() && range.dueMs() < surelyMs);
+    }
+
+    /** Does what the runbook says. */
+    @Override
+    public void heal() throws IOException {
+        if (limitBytes > 0) {
+            scene.awaitClients();
+            scene.scheduler.say("The operator restarts the nodes with a large heap.");
+            for (SimulatedNode node : scene.group.nodes) {
+                node.heapBytes = SimulatedNode.LARGE_HEAP_BYTES;
+                node.afterCommand = _ -> {};
+                node.crash();
+                node.start();
+            }
+        }
+    }
+}
