@@ -146,8 +146,9 @@ public final class Crowds implements Activity {
 
     /** Each record comes from a new producer. Then an earlier producer repeats its batch. */
     private void useProducers(RandomGenerator random) throws Exception {
-        LogInfo log = crowd.describe(Scene.anyLog(random));
-        for (int left = 1 + random.nextInt(4); left > 0; left--) {
+        LogInfo log = random.nextBoolean() ? crowd.describe(Scene.anyLog(random)) : open(PREFIX + random.nextInt(LOGS));
+        int count = model.limits.maxProducers < LOGS ? model.limits.maxProducers + random.nextInt(2) : 2;
+        for (int left = count; left > 0; left--) {
             long beganAt = model.log(log.id()).end;
             NewBatch batch = newBatch(
                     log.name(), new NewBatch.Stamp(random.nextLong(1, Long.MAX_VALUE), 0, 0, OptionalLong.of(beganAt)));
@@ -158,7 +159,7 @@ public final class Crowds implements Activity {
         }
         stamped.removeIf(sent -> !sent.record.log.exists());
         if (!stamped.isEmpty()) {
-            repeatStamped(stamped.get(Math.max(0, stamped.size() - 1 - random.nextInt(8))));
+            repeatStamped(stamped.get(Math.max(0, stamped.size() - count - random.nextInt(4) / 3)));
         }
     }
 
