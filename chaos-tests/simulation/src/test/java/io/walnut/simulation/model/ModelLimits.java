@@ -64,6 +64,11 @@ public final class ModelLimits {
         return model.named(name).anyMatch(log -> !of(log.id).evicted.isEmpty());
     }
 
+    /** Returns whether a new transactional id may have to wait for an eviction. */
+    public boolean hasCrowdedIds() {
+        return transactionalIds.size() > crowdedTransactionalIds;
+    }
+
     /** Returns whether a queue has so many unfinished jobs that it may deliver no new ones. */
     public boolean holdsBackJobs(ModelLog log, String queue) {
         return jobs(log.id, queue, true) >= maxLockedJobs || jobs(log.id, queue, false) >= maxWaitingJobs;
@@ -135,7 +140,7 @@ public final class ModelLimits {
         check(justified, "a limit refuses only what exceeds it", rejection::message);
     }
 
-    private boolean lacksRoom(ModelLog log, String cursor) {
+    boolean lacksRoom(ModelLog log, String cursor) {
         return log.cursors.size() == maxCursors && !log.cursors.containsKey(cursor);
     }
 
