@@ -18,7 +18,7 @@ public final class Violations {
     /** A broken invariant. The details contain names and numbers, but no record and no secret. */
     public record Violation(String invariant, String details) {}
 
-    /** @param report is called once for each invariant */
+    /** Creates an empty list, which calls {@code report} once for each broken invariant. */
     public Violations(Consumer<Violation> report) {
         this.report = report;
     }

@@ -119,7 +119,7 @@ public final class LogsByName {
         }
     }
 
-    /** @param namedLogs how many logs must have a name */
+    /** Checks that the blocks are sorted, and hold this many existing logs. */
     public void check(Violations violations, LogsById byId, int namedLogs) {
         byte[] last = LOWEST;
         long count = 0;
