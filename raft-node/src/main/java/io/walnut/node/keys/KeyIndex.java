@@ -37,7 +37,9 @@ public final class KeyIndex implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
     private static final Duration RETRY_PAUSE = Duration.ofMillis(10);
     private static final Duration STOP_TIME = Duration.ofSeconds(2);
-    private static final int MAX_CACHED_KEYS = 4 * HeapKeys.MAX_KEYS;
+
+    /** The cache has space for this many full tails. */
+    private static final int CACHED_TAILS = 4;
     /** An empty tail takes as much memory as this many keys. */
     private static final int TAIL_OVERHEAD_KEYS = 3;
 
@@ -183,8 +185,12 @@ public final class KeyIndex implements AutoCloseable {
         long logId = live.log().id();
         long end = pages.index().stableOffset(logId).orElse(0);
         HeapKeys tail = takeTail(logId, from);
+        if (tail.offsets.size() == HeapKeys.maxKeys() && live.count(from, end) < HeapKeys.maxKeys()) {
+            // It is full of removed records. The live ones may be too few for the indexer to ever write a file.
+            tail = new HeapKeys(from);
+        }
         try {
-            if (live.count(tail.toOffset, end) <= HeapKeys.MAX_KEYS) {
+            if (live.count(tail.toOffset, end) <= HeapKeys.maxKeys()) {
                 tail.extend(new RecordScan(pages, logId), end, () -> environment.nanoTime() - deadlineNanos > 0);
             }
             return tail.toOffset >= end ? tail : null;
@@ -202,7 +208,7 @@ public final class KeyIndex implements AutoCloseable {
     private synchronized void putTail(long logId, HeapKeys tail) {
         tails.put(logId, tail);
         cachedKeys += weight(tail);
-        while (cachedKeys > MAX_CACHED_KEYS) {
+        while (cachedKeys > (long) CACHED_TAILS * HeapKeys.maxKeys()) {
             cachedKeys -= weight(tails.pollFirstEntry().getValue());
         }
     }

@@ -2,9 +2,12 @@ package io.walnut.wal.logs.state;
 
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.check.Threshold;
+import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.CursorMove;
 import io.walnut.wal.logs.command.Command.Lease;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -43,7 +46,7 @@ public final class Cursors {
 
     /** Returns whether a cursor exists, or there is room for it and {@code others}. */
     public boolean hasRoomFor(String cursor, int others) {
-        return byName.size() + others < MAX || byName.containsKey(cursor);
+        return byName.size() + others < Threshold.CURSORS.or(MAX) || byName.containsKey(cursor);
     }
 
     void put(String cursor, CursorState state) {
@@ -210,5 +213,21 @@ public final class Cursors {
                                 : ": '" + cursor.owner() + "' has lease " + cursor.leaseEpoch())
                         + "; lease the cursor again before you move it",
                 cursor.leaseEpoch());
+    }
+
+    void check(Violations violations, OffsetRanges gaps, long endOffset) {
+        long bytes = 0;
+        for (Map.Entry<String, CursorState> cursor : byName.entrySet()) {
+            violations.checkWithin(cursor.getValue().offset(), 0, endOffset, "no cursor is beyond the end of its log");
+            bytes += heapBytes(cursor.getKey(), cursor.getValue());
+        }
+        violations.checkWithin(byName.size(), 0, MAX, "a log keeps its limit of cursors");
+        violations.checkEqual(heapBytes, bytes, "the heap of cursors is counted");
+        queues.forEach((name, queue) -> {
+            violations.check(
+                    byName.containsKey(name) && get(name).offset() == queue.offset(),
+                    "the cursor of a queue is at its first unfinished job");
+            queue.check(violations, gaps);
+        });
     }
 }

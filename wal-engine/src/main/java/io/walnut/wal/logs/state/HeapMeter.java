@@ -2,6 +2,7 @@ package io.walnut.wal.logs.state;
 
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.HeapUsage.Amount;
+import io.walnut.wal.logs.check.Violations;
 import java.util.HashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -59,9 +60,11 @@ public final class HeapMeter {
 
     /** Returns the heap that a string takes. */
     public static int stringBytes(String text) {
-        return text.isEmpty()
-                ? 0
-                : 24 + arrayBytes(text.chars().allMatch(c -> c < 256) ? text.length() : 2 * text.length());
+        int bits = 0;
+        for (int i = 0; i < text.length(); i++) {
+            bits |= text.charAt(i);
+        }
+        return text.isEmpty() ? 0 : 24 + arrayBytes(bits < 256 ? text.length() : 2 * text.length());
     }
 
     /** Returns about the heap that this many new logs of a series take, if they have settings. */
@@ -115,6 +118,25 @@ public final class HeapMeter {
                 rangeCount += (long) sign * log.compaction().removed().size();
                 rangeBytes += sign * log.compaction().removed().heapBytes();
             }
+        }
+    }
+
+    /** Checks what takes constant time. */
+    public void checkBounds(Violations violations) {
+        violations.check(
+                (logBytes | cursorBytes | producerBytes | rangeBytes | transactionBytes | jobBytes) >= 0,
+                "the meter of the heap agrees with the logs");
+    }
+
+    /** Measures all logs again, and compares the totals. */
+    public void check(Violations violations) {
+        var fresh = new HeapMeter(byId);
+        byId.storedInOrder(0).forEachRemaining(log -> fresh.add(log, 1));
+        HeapUsage expected = fresh.totals();
+        for (HeapUsage.Kind kind : HeapUsage.Kind.values()) {
+            String invariant = "the meter of the heap agrees with the logs";
+            violations.checkEqual(settled.of(kind).count(), expected.of(kind).count(), invariant);
+            violations.checkEqual(settled.of(kind).bytes(), expected.of(kind).bytes(), invariant);
         }
     }
 
