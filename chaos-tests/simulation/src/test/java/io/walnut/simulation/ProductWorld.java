@@ -1,5 +1,8 @@
 package io.walnut.simulation;
 
+import io.walnut.simulation.workload.Crowds;
+import io.walnut.simulation.workload.SmallHeap;
+import io.walnut.simulation.workload.IndexDamage;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.node.simulation.Simulation;
@@ -62,7 +65,7 @@ public final class ProductWorld implements World {
     private List<Activity> activities;
 
     public static Simulation simulation(Coverage coverage) {
-        return new Simulation((scheduler, random) -> new ProductWorld(scheduler, random, coverage), 400);
+        return new Simulation(SmallWorld.of((scheduler, random) -> new ProductWorld(scheduler, random, coverage)), 400);
     }
 
     private ProductWorld(Scheduler scheduler, RandomGenerator random, Coverage coverage) throws IOException {
@@ -80,8 +83,10 @@ public final class ProductWorld implements World {
                 limits(random),
                 directory);
         scheduler.say("The cluster has " + group.settings + ".");
+        // Version 1 ignores began_at, so it would append the retry of an evicted producer again.
+        int oldest = group.model.limits.maxProducers < 10_000 ? 2 : 1;
         int version = Math.min(
-                StateVersion.latest(), Scene.pick(random, List.of(1, 2, 3, 3, 3, 4, 4)) + 9 * random.nextInt(3));
+                StateVersion.latest(), Scene.pick(random, List.of(oldest, 2, 3, 3, 3, 4, 4)) + 9 * random.nextInt(3));
         if (version < StateVersion.latest()) {
             group.commit(1, scheduler.millis(), new Command.Upgrade(version).encode());
             group.commit(1, scheduler.millis(), new Command.Create(scheduler.millis(), "b").encode());
@@ -123,6 +128,9 @@ public final class ProductWorld implements World {
                 new KafkaClients(scene),
                 new Recipes(scene),
                 new Jobs(scene),
+                new Crowds(scene),
+                new SmallHeap(scene),
+                new IndexDamage(scene),
                 new Races(scene),
                 new Describing(scene),
                 new BadRequests(scene),

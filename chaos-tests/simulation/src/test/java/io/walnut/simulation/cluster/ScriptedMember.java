@@ -140,6 +140,7 @@ final class ScriptedMember implements RaftMember {
             node.disk.write(index, entry.command());
             ByteBuffer result = state.apply(index, entry.command().duplicate());
             check(result.equals(entry.result()), "replicas agree", () -> disagreement(index, entry, result));
+            node.checkState(state.index());
         }
         applied = index;
         Optional.ofNullable(unanswered.remove(index))

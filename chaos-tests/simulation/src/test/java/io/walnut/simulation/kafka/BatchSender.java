@@ -121,6 +121,7 @@ final class BatchSender {
                     boolean mayBePinned = hasAborted && !scene.calm && error == Errors.UNKNOWN_PRODUCER_ID;
                     check(
                             !lostSequence
+                                    || (transactionalId != null && scene.model.limits.hasEvicted(log))
                                     || !mustContinue
                                     || repeatedIn.contains(log)
                                     || reusedIn.contains(log)
@@ -169,7 +170,10 @@ final class BatchSender {
                 - KafkaClients.idleTime(scene).toMillis();
         for (ModelRecord copy : scene.model.promises.copies(record.payload)) {
             check(
-                    !copy.log.equals(record.log) || (transactionalId == null && copy.appendedMs <= forgottenMs),
+                    !copy.log.equals(record.log)
+                            || (transactionalId == null
+                                    && (copy.appendedMs <= forgottenMs
+                                            || record.log.producers.evicted.contains(producer.producerId()))),
                     "a record is stored once",
                     () -> record + " repeats " + copy);
             repeatedIn.add(record.log.name);

@@ -38,6 +38,7 @@ public final class Model {
     public final ModelTransactions transactions = new ModelTransactions(this);
 
     public final ModelQueues queues = new ModelQueues(this);
+    public final ModelLimits limits = new ModelLimits(this);
 
     public final WrongClocks clocks = new WrongClocks();
 
@@ -46,9 +47,6 @@ public final class Model {
 
     /** The last entry that has pinned a transaction, or -1. */
     public long pinnedIndex = -1;
-
-    /** The number of unnamed producers that a log remembers. */
-    int maxProducers = 10_000;
 
     final ModelCursors cursors = new ModelCursors(this);
 
@@ -85,7 +83,6 @@ public final class Model {
         var other = new Model(coverage, trace);
         other.clockSlackMs = clockSlackMs;
         other.clocks.inherit(clocks, entries, nowMs);
-        other.maxProducers = maxProducers;
         other.replayedEntries = entries;
         return other;
     }
@@ -175,6 +172,8 @@ public final class Model {
             logs().forEach(log -> compare(log, accepted));
             queues.compare();
             transactions.compare();
+            limits.judge(accepted, result);
+            StateRules.checkInvariants("the replica", replica);
         } catch (MalformedException | IOException e) {
             throw new BrokenRule("commands are well-formed", e.toString());
         } catch (BrokenRule | RuntimeException e) {
@@ -430,6 +429,7 @@ public final class Model {
                 () -> span.log() + ", expected " + log.end);
         log.archivedEnd = archive().extents(log.id).endOffset();
         removals.judge(log, command, span.log(), span.compaction().removed());
+        log.producers.compare();
         long stable = log.stableOffset();
         check(
                 replica.stableOffset(log.id).orElseThrow() == stable,

@@ -175,7 +175,6 @@ final class ModelAppends {
             return;
         }
         ModelLog log = model.log(item.logId());
-        model.fence(log, item.writerEpoch());
         check(
                 batch.firstOffset() == log.end && batch.nextOffset() == log.end + item.count(),
                 "a batch gets the next offsets",
@@ -201,6 +200,7 @@ final class ModelAppends {
         log.activeMs = batch.timestampMs();
         log.activeIndex = model.index();
         log.producers.appended(item, batch);
+        model.fence(log, item.writerEpoch());
         if (item.keys().idempotency() != null) {
             long expiresMs = batch.timestampMs() + log.settingOrDay(Setting.IDEMPOTENCY_WINDOW_MS);
             keyed.put(

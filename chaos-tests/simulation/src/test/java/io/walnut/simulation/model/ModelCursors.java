@@ -27,6 +27,7 @@ final class ModelCursors {
         boolean removes = move.offset() == Command.NO_CURSOR;
         Grounds grounds = leaseGrounds(new Key(log.id, move.cursor()), "", move.leaseEpoch(), timeMs)
                 .must(!log.exists(), Reason.LOG_NOT_FOUND)
+                .may(model.limits.lacksRoom(log, move.cursor()), Reason.TOO_MANY_CURSORS)
                 .must(move.offset() > log.end, Reason.OFFSET_BEYOND_END)
                 .must(
                         move.expectedOffset() != Command.ANY_OFFSET
@@ -42,6 +43,7 @@ final class ModelCursors {
         ModelLog log = model.log(lease.logId());
         return leaseGrounds(new Key(log.id, lease.cursor()), lease.owner(), lease.epoch(), lease.timestampMs())
                 .must(!log.exists(), Reason.LOG_NOT_FOUND)
+                .may(model.limits.lacksRoom(log, lease.cursor()), Reason.TOO_MANY_CURSORS)
                 .must(model.queues.of(log).contains(lease.cursor()), Reason.QUEUE_CONFLICT);
     }
 

@@ -29,39 +29,17 @@ public final class ModelLimits {
     public final int crowdedTransactionalIds = Threshold.TRANSACTIONAL_IDS.or(1_000);
 
     private final Model model;
-    private final Map<Long, Producers> producers = new HashMap<>();
     private final Map<Queues.Id, Long> nextJobs = new HashMap<>();
     private final Set<String> transactionalIds = new TreeSet<>();
     private final Map<String, Integer> idsByFamily = new HashMap<>();
-
-    private static final class Producers {
-        /** Begins with the one that was used least recently. */
-        final SequencedSet<Long> unnamed = new LinkedHashSet<>();
-
-        final Set<Long> named = new HashSet<>();
-        final Set<Long> evicted = new HashSet<>();
-    }
 
     ModelLimits(Model model) {
         this.model = model;
     }
 
-    private Producers of(long logId) {
-        return producers.computeIfAbsent(logId, _ -> new Producers());
-    }
-
-    public boolean remembers(ModelLog log, long producerId) {
-        return of(log.id).unnamed.contains(producerId) || of(log.id).named.contains(producerId);
-    }
-
-    /** Returns whether a log has ever forgotten this producer because it had too many. */
-    public boolean hasEvicted(ModelLog log, long producerId) {
-        return of(log.id).evicted.contains(producerId);
-    }
-
-    /** Returns whether a log of this name has forgotten any producer for that reason. It may then also refuse one that began earlier. */
+    /** Returns whether a log of this name has forgotten a producer because it had too many. It may then also refuse one that began earlier. */
     public boolean hasEvicted(String name) {
-        return model.named(name).anyMatch(log -> !of(log.id).evicted.isEmpty());
+        return model.named(name).anyMatch(log -> !log.producers.evicted.isEmpty());
     }
 
     /** Returns whether a new transactional id may have to wait for an eviction. */
@@ -82,30 +60,13 @@ public final class ModelLimits {
                         .sum();
     }
 
-    /** Judges a command after the rest of the model has taken it in. */
+    /** Judges a command after the rest of the model has taken it in. The command is null if it was rejected. */
     void judge(Command command, Result result) {
-        if (result instanceof Result.Rejected(Result.Rejection rejection)) {
-            judgeRefusal(command, rejection);
-            if (command instanceof Command.ResolveProducer resolve
-                    && remembered(resolve.logId()).contains(resolve.producerId())) {
-                use(resolve.logId(), resolve.producerId()); // only the epoch was forgotten
-            }
-        } else {
+        if (command != null) {
             accept(command, result);
         }
         for (ModelLog log : model.logs()) {
-            Producers expected = of(log.id);
-            Set<Long> found = remembered(log.id);
-            check(
-                    found.size() == expected.unnamed.size() + expected.named.size()
-                            && found.stream().allMatch(id -> remembers(log, id)),
-                    "a log remembers its recent producers",
-                    () -> log.name + " has " + found.stream().sorted().toList() + ", expected " + expected.unnamed
-                            + " and " + expected.named.size() + " named ones");
-            check(
-                    log.cursors.size() <= maxCursors && expected.named.size() <= maxNamedProducers,
-                    "a log keeps its limits",
-                    () -> log.name);
+            check(log.cursors.size() <= maxCursors, "a log keeps its limits", () -> log.name);
             for (String queue : model.queues.of(log)) {
                 nextJobs.put(
                         new Queues.Id(log.id, queue),
@@ -114,53 +75,12 @@ public final class ModelLimits {
         }
     }
 
-    private Set<Long> remembered(long logId) {
-        return model.replica.producers(logId).stream()
-                .map(info -> info.producer().producerId())
-                .collect(Collectors.toSet());
-    }
-
-    private void judgeRefusal(Command command, Result.Rejection rejection) {
-        boolean justified = switch (rejection.reason()) {
-            case TOO_MANY_PRODUCERS ->
-                command instanceof Command.OpenProducer open
-                        && of(open.logId()).named.size() == maxNamedProducers
-                        && !of(open.logId()).named.contains(open.producerId());
-            case TOO_MANY_CURSORS ->
-                switch (command) {
-                    case Command.CommitCursor commit ->
-                        lacksRoom(model.find(commit.name()).orElseThrow(), commit.cursor());
-                    case Command.Lease lease -> lacksRoom(model.log(lease.logId()), lease.cursor());
-                    case Command.Transaction atomic ->
-                        atomic.moves().stream().anyMatch(move -> lacksRoom(model.log(move.logId()), move.cursor()));
-                    default -> false;
-                };
-            default -> true;
-        };
-        check(justified, "a limit refuses only what exceeds it", rejection::message);
-    }
-
     boolean lacksRoom(ModelLog log, String cursor) {
         return log.cursors.size() == maxCursors && !log.cursors.containsKey(cursor);
     }
 
     private void accept(Command command, Result result) {
         switch (command) {
-            case Command.Append append -> appended(append.items(), (Result.Appends) result);
-            case Command.Transaction atomic -> appended(atomic.items(), (Result.Appends) result);
-            case Command.ResolveProducer resolve -> use(resolve.logId(), resolve.producerId());
-            case Command.OpenProducer open
-            when open.remove() -> {
-                if (of(open.logId()).named.remove(open.producerId())) {
-                    use(open.logId(), open.producerId());
-                }
-            }
-            case Command.OpenProducer open -> {
-                of(open.logId()).unnamed.remove(open.producerId());
-                of(open.logId()).named.add(open.producerId());
-            }
-            case Command.ForgetProducers forget ->
-                forget.logIds().forEach(id -> of(id).unnamed.retainAll(remembered(id)));
             case Command.UseQueues use
             when use.requests().size() == 1 && use.requests().getFirst() instanceof QueueRequest.Take take ->
                 took(take, ((Result.Queues) result).outcomes().getFirst().taken());
@@ -170,27 +90,6 @@ public final class ModelLimits {
             when expire.idleMs() > 0 && expire.idleMs() < Duration.ofDays(7).toMillis() -> evicted();
             case Command.ExpireTransactions _ -> transactionalIds.removeIf(this::isForgotten);
             default -> {}
-        }
-    }
-
-    private void appended(List<Command.AppendItem> items, Result.Appends result) {
-        for (int slot = 0; slot < items.size(); slot++) {
-            Command.AppendItem item = items.get(slot);
-            if (item.producerId() != 0
-                    && result.outcomes().get(slot) instanceof Result.Appended batch
-                    && !batch.duplicate()) {
-                use(item.logId(), item.producerId());
-            }
-        }
-    }
-
-    private void use(long logId, long producerId) {
-        Producers known = of(logId);
-        if (!known.named.contains(producerId)) {
-            known.unnamed.addLast(producerId);
-            if (known.unnamed.size() > maxProducers) {
-                known.evicted.add(known.unnamed.removeFirst());
-            }
         }
     }
 

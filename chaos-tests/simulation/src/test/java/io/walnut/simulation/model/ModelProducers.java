@@ -1,5 +1,6 @@
 package io.walnut.simulation.model;
 
+import java.util.HashSet;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.wal.logs.Result;
@@ -25,6 +26,9 @@ public final class ModelProducers {
 
     /** The one that was used last comes last. */
     private final Map<Long, Producer> byId = new LinkedHashMap<>();
+
+    /** Those that the log has ever forgotten because it had too many. */
+    public final Set<Long> evicted = new HashSet<>();
 
     private boolean hasForgotten;
 
@@ -63,6 +67,14 @@ public final class ModelProducers {
 
     public Set<Long> ids() {
         return Set.copyOf(byId.keySet());
+    }
+
+    void compare() {
+        List<Long> found = model.replica.producers(log.id).stream().map(info -> info.producer().producerId()).toList();
+        check(
+                found.size() == byId.size() && byId.keySet().containsAll(found),
+                "a log remembers its recent producers",
+                () -> log.name + " has " + found + ", expected " + byId.keySet());
     }
 
     /** Returns the offset of the batch that an item repeats. */
@@ -127,12 +139,17 @@ public final class ModelProducers {
         Producer known = byId.get(open.producerId());
         return new Grounds()
                 .must(!log.exists(), Reason.LOG_NOT_FOUND)
+                .must(!open.remove() && (known == null || !known.named) && named() == model.limits.maxNamedProducers, Reason.TOO_MANY_PRODUCERS)
                 .must(
                         !open.remove()
                                 && open.epoch() != 0
                                 && known != null
                                 && (known.epoch > open.epoch() || (known.epoch == open.epoch() && known.next > 0)),
                         Reason.FENCED);
+    }
+
+    private long named() {
+        return byId.values().stream().filter(producer -> producer.named).count();
     }
 
     void open(Command.OpenProducer open, Result.Opened result) {
@@ -195,11 +212,12 @@ public final class ModelProducers {
     }
 
     private void evict() {
-        if (byId.size() > model.maxProducers) {
+        if (byId.size() > model.limits.maxProducers) {
             List<Long> unnamed =
                     byId.keySet().stream().filter(id -> !byId.get(id).named).toList();
-            if (unnamed.size() > model.maxProducers) {
+            if (unnamed.size() > model.limits.maxProducers) {
                 byId.remove(unnamed.getFirst());
+                evicted.add(unnamed.getFirst());
                 hasForgotten = true;
             }
         }

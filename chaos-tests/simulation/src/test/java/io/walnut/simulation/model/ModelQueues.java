@@ -296,15 +296,11 @@ public final class ModelQueues {
                 .map(record -> queue.jobs.getOrDefault(record.offset, new Job()))
                 .anyMatch(job -> job.attempts + 1 >= queue.settings.maxAttempts());
         boolean tookLastAttempt = taken.stream().anyMatch(range -> range.attempts() >= queue.settings.maxAttempts());
+        long delivered = count + queue.jobs.values().stream().filter(job -> job.endedIndex == ModelRecord.NEVER).count();
+        boolean limited = delivered >= Math.min(model.limits.maxLockedJobs, model.limits.maxWaitingJobs);
+        long least = limited ? 0 : Math.min(Math.min(ready.size(), take.count()), anyLastAttempt || tookLastAttempt ? 1 : Long.MAX_VALUE);
         check(
-                repeats
-                        || (count <= take.count()
-                                && count
-                                        >= Math.min(
-                                                ready.size(),
-                                                anyLastAttempt || tookLastAttempt
-                                                        ? Math.min(1, take.count())
-                                                        : take.count())),
+                repeats || (least <= count && count <= take.count()),
                 "a take gets the jobs that are ready",
                 () -> take + " gets " + taken + " of " + ready);
         taken.forEach(range -> take(take, range, timeMs));

@@ -21,6 +21,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.KeyChecks;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -49,13 +50,13 @@ public final class Crowds implements Activity {
         this.scene = scene;
         this.model = scene.model;
         this.crowd = new SimulatedClient(scene, "The crowd");
+        scene.troubles.add(Duration.ZERO, model.limits::hasCrowdedIds, Code.OVERLOADED);
     }
 
     @Override
     public List<Event> events() {
         return List.of(
                 crowd.event(3, this::changeLogs),
-                crowd.event(1, this::listLogs),
                 crowd.event(2, this::useProducers),
                 crowd.event(2, this::useIdempotencyKeys),
                 crowd.event(1, random -> {
@@ -90,7 +91,7 @@ public final class Crowds implements Activity {
             LogInfo log = open(PREFIX + random.nextInt(LOGS));
             if (random.nextInt(3) == 0) {
                 crowd.say("deletes " + log.name());
-                crowd.call((node, call) -> {
+                crowd.call(scene.reasons().log(log), (node, call) -> {
                     node.service().logs().delete(call, log.name(), log.id(), true);
                     return null;
                 });
@@ -98,31 +99,6 @@ public final class Crowds implements Activity {
                 crowd.appendOnce(1, newBatch(log.name(), null));
             }
         }
-    }
-
-    private void listLogs(RandomGenerator random) throws Exception {
-        String prefix = Scene.pick(random, List.of("", PREFIX, PREFIX + "1"));
-        String after = random.nextBoolean() ? "" : PREFIX + random.nextInt(LOGS);
-        int limit = 1 + random.nextInt(LOGS);
-        long index = model.index();
-        LogOperations.Listing found = crowd.callAt(
-                crowd.anyNode(random),
-                (node, call) -> node.service().logs().list(call, prefix, after, limit, Consistency.LINEARIZABLE));
-        List<String> expected = model.logs().stream()
-                .map(log -> log.name)
-                .filter(name -> name.startsWith(prefix) && name.compareTo(after) > 0)
-                .sorted()
-                .toList();
-        check(
-                index != model.index()
-                        || (found.logs().stream()
-                                        .map(LogInfo::name)
-                                        .toList()
-                                        .equals(expected.stream().limit(limit).toList())
-                                && (expected.size() <= limit
-                                        || found.nextAfter().isPresent())),
-                "a list agrees with a scan",
-                () -> found + ", expected " + limit + " of " + expected);
     }
 
     private NewBatch newBatch(String log, NewBatch.Stamp stamp) {
@@ -164,20 +140,8 @@ public final class Crowds implements Activity {
     }
 
     private void repeatStamped(Sent first) throws Exception {
-        ModelLog log = first.record.log;
         crowd.say("repeats the batch with " + first.record);
-        try {
-            crowd.append(1, first.batch);
-        } catch (ServiceException e) {
-            check(
-                    e.code() != Code.OUT_OF_SEQUENCE
-                            || !log.exists()
-                            || !model.limits.remembers(
-                                    log, first.batch.producer().producerId()),
-                    "a log recognises the retry of a recent producer",
-                    e::getMessage);
-            throw e;
-        }
+        crowd.append(1, first.batch);
     }
 
     private void useIdempotencyKeys(RandomGenerator random) throws Exception {
@@ -200,7 +164,7 @@ public final class Crowds implements Activity {
 
     private boolean isInWindow(Sent sent) {
         return sent.record.log.exists()
-                && scene.scheduler.millis() + model.clockSlackMs < sent.record.appendedMs + sent.windowMs;
+                && scene.scheduler.millis() + model.clocks.slackSince(sent.record.appendedIndex) < sent.record.appendedMs + sent.windowMs;
     }
 
     private void repeatKey(Sent first, boolean sameRecords) throws Exception {
@@ -230,6 +194,7 @@ public final class Crowds implements Activity {
             var update = new CursorUpdate(log.name(), "reader-" + number, 0, OptionalLong.empty(), Command.NO_EPOCH);
             boolean remove = random.nextInt(count) == 0;
             unless(
+                    log,
                     Result.Reason.TOO_MANY_CURSORS,
                     (node, call) -> remove
                             ? node.service().cursors().remove(call, log.id(), update)
@@ -245,15 +210,16 @@ public final class Crowds implements Activity {
             long id = number;
             boolean remove = random.nextInt(count) < 2;
             unless(
+                    log,
                     Result.Reason.TOO_MANY_PRODUCERS,
                     (node, call) -> node.service().producers().open(call, log.name(), log.id(), id, 0, remove));
         }
     }
 
-    /** Goes on after a refusal because of a limit, which {@code ModelLimits} has judged. */
-    private void unless(Result.Reason limit, SimulatedClient.Request<?> request) throws Exception {
+    /** Goes on after a refusal because of a limit, which the model has judged. */
+    private void unless(LogInfo log, Result.Reason limit, SimulatedClient.Request<?> request) throws Exception {
         try {
-            crowd.call(request);
+            crowd.call(scene.reasons().log(log), request);
         } catch (ServiceException.Rejected e) {
             if (e.reason != limit) {
                 throw e;

@@ -80,7 +80,7 @@ public final class Describing implements Activity {
     }
 
     private void listLogs(RandomGenerator random) throws Exception {
-        String prefix = Scene.pick(random, List.of("", "", "a", "t/"));
+        String prefix = Scene.pick(random, List.of("", "", "a", "t/", "c1"));
         String text = random.nextBoolean() ? "" : Scene.pick(random, List.of("A", "/1", "dead"));
         int limit = random.nextInt(4);
         ask(random, scene.reasons(), (service, call) -> {

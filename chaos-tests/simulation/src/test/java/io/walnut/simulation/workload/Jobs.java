@@ -206,7 +206,8 @@ public final class Jobs implements Activity {
         List<Delivery.Job> jobs = delivery == null ? List.of() : delivery.jobs();
         check(
                 !jobs.isEmpty()
-                        || ready.isEmpty()
+                        || SmallHeap.mayRefuse(scene)
+                        || ready.stream().allMatch(record -> model.limits.holdsBackJobs(record.log, QUEUE))
                         || model.index() > beganIndex
                         || !scene.troubles.wasStableSince(beganNanos),
                 "a take gets the jobs that are ready",
@@ -335,6 +336,10 @@ public final class Jobs implements Activity {
                                 + 1000
                         > scene.scheduler.millis())
                 .count();
-        check(info.depth() <= delayed + (noPlace ? info.dead() : 0), "every job ends", () -> log.name + " " + info);
+        check(
+                info.depth() <= delayed + (noPlace ? info.dead() : 0)
+                        || (noPlace && info.dead() >= model.limits.maxWaitingJobs),
+                "every job ends",
+                () -> log.name + " " + info);
     }
 }

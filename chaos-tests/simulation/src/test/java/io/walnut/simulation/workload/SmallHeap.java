@@ -62,6 +62,7 @@ public final class SmallHeap implements Activity {
         this.limitBytes = scene.model.index() < 2 ? chosen : 0;
         if (limitBytes > 0) {
             scene.scheduler.say("The limit of the heap is " + limitBytes + " bytes.");
+            scene.troubles.add(Duration.ZERO, () -> mayRefuse(scene), ServiceException.Code.HEAP_FULL);
             for (SimulatedNode node : scene.group.nodes) {
                 node.heapBytes = HEAP_PER_LIMIT * limitBytes;
                 node.afterCommand = state -> checkUsage(node, state.heapUsage());
@@ -133,7 +134,7 @@ public final class SmallHeap implements Activity {
 
     /** Judges the answer if no other command came between the look at the node's heap and its decision. */
     private void add(Kind kind, SimulatedClient.Request<?> request) throws Exception {
-        hoarder.call(1, (node, call) -> {
+        hoarder.call(1, reasons(), (node, call) -> {
             long index = node.member().appliedIndex();
             HeapUsage usage = node.member().logs().pages().index().heapUsage();
             try {
@@ -155,6 +156,13 @@ public final class SmallHeap implements Activity {
         });
     }
 
+    /** Late requests create and delete these logs at any time. */
+    private Reasons reasons() {
+        return scene.reasons()
+                .may(ServiceException.Code.LOG_EXISTS, () -> true)
+                .may(ServiceException.Code.LOG_NOT_FOUND, () -> true);
+    }
+
     private boolean hasRoom(HeapUsage usage, Kind kind, long moreBytes) {
         long bytes = usage.bytes() - usage.jobs().bytes() + usage.jobs().count() * JOB_BYTES + moreBytes;
         return bytes < (usage.of(kind).bytes() < limitBytes / 20 ? limitBytes * 12 / 10 : limitBytes);
@@ -162,7 +170,7 @@ public final class SmallHeap implements Activity {
 
     private <T> T neverFull(SimulatedClient client, SimulatedClient.Request<T> request) throws Exception {
         try {
-            return client.call(request);
+            return client.call(reasons(), request);
         } catch (ServiceException e) {
             check(e.code() != ServiceException.Code.HEAP_FULL, "consumers go on with a full heap", e::getMessage);
             throw e;
@@ -231,7 +239,7 @@ public final class SmallHeap implements Activity {
     }
 
     private boolean hasDueJob(LogStateMachine state) {
-        long surelyMs = scene.scheduler.millis() - scene.model.clockSlackMs - 1000;
+        long surelyMs = scene.scheduler.millis() - scene.model.clocks.totalSlack() - 1000;
         return state.describe(BACKLOG).stream()
                 .flatMap(log -> new Queues(state).unfinished(log.id(), QUEUE).stream())
                 .anyMatch(range -> !range.isLocked() && range.dueMs() < surelyMs);
