@@ -15,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletionException;
 
 /** Connects tiered storage to this node's member of the Raft group. */
 record GroupTierMember(RaftMember group, GroupLeader leader, NodeConfig config) implements TierMember {
@@ -33,6 +34,14 @@ record GroupTierMember(RaftMember group, GroupLeader leader, NodeConfig config) 
                 .now()
                 .filter(_ -> !history.isEmpty())
                 .map(now -> new Round(history, group.term(), now.earliestMs()));
+    }
+
+    @Override
+    public long nowMs() {
+        return group.clock()
+                .now()
+                .orElseThrow(() -> new CompletionException(new IOException("the time of the cluster is unknown")))
+                .earliestMs();
     }
 
     @Override

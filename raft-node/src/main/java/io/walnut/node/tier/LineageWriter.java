@@ -72,7 +72,7 @@ final class LineageWriter {
             beginRun(round, lineage);
         }
         if (isDue(round) || !isInRun(barred())) {
-            bar(round, nextId());
+            bar(nextId());
             advancedMs = round.nowMs();
         }
         PackId barred = barred();
@@ -140,7 +140,7 @@ final class LineageWriter {
 
     /** Throws unless this member can still commit. To a deposed leader, its successor looks like a copy. */
     void confirmLeadership(TierMember.Round round) {
-        bar(round, PackId.NONE);
+        bar(PackId.NONE);
         requireCurrent(round);
     }
 
@@ -152,8 +152,8 @@ final class LineageWriter {
         }
     }
 
-    private void bar(TierMember.Round round, PackId id) {
-        member.commit(new Command.SweepPacks(round.nowMs(), Long.MAX_VALUE, id));
+    private void bar(PackId id) {
+        member.commit(new Command.SweepPacks(member.nowMs(), Long.MAX_VALUE, id));
     }
 
     private void requireCurrent(TierMember.Round round) {

@@ -87,7 +87,7 @@ final class PackSweeper {
         }
         if (!retired.hasNext() && round.isAfter(sweptMs, config.pause(SWEEP_INTERVALS))) {
             if (index().needsSweep(round.nowMs(), config.deleteDelay().toMillis()) && isOnlyUser(round)) {
-                sweep(round);
+                sweep();
             }
             sweptMs = round.nowMs();
         }
@@ -176,15 +176,17 @@ final class PackSweeper {
             store.lastModified(Lineage.folder(round.history()) + event.get())
                     .ifPresent(time -> sinceMs.put(name, time.toEpochMilli()));
         }
-        return round.nowMs() - sinceMs.merge(name, round.nowMs(), Math::min)
+        long nowMs = member.nowMs();
+        return nowMs - sinceMs.merge(name, nowMs, Math::min)
                 >= config.deleteDelay().toMillis();
     }
 
-    private void sweep(TierMember.Round round) {
+    private void sweep() {
+        long nowMs = member.nowMs();
         long delayMs = config.deleteDelay().toMillis();
         // Also if the commit fails, because it may take effect nevertheless.
-        retired = index().expiredPacks(round.nowMs(), delayMs).iterator();
-        member.commit(new Command.SweepPacks(round.nowMs(), delayMs, PackId.NONE));
+        retired = index().expiredPacks(nowMs, delayMs).iterator();
+        member.commit(new Command.SweepPacks(nowMs, delayMs, PackId.NONE));
     }
 
     private void queueRetired(TierMember.Round round) {

@@ -22,6 +22,12 @@ interface TierMember {
     /** Returns when the command has been applied here. After a {@link CompletionException}, it may or may not take effect. */
     void commit(Command command);
 
+    /**
+     * Returns the time of the cluster. A delay must begin at this time and not at {@link Round#nowMs}, because a slow store can make a
+     * round take long. Throws a {@link CompletionException} if this member no longer leads.
+     */
+    long nowMs();
+
     /** Returns whether a disk of the cluster is nearly full. */
     boolean isShortOfSpace();
 

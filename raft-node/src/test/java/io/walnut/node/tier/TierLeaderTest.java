@@ -178,6 +178,43 @@ class TierLeaderTest {
         assertThat(sim.objects).isEmpty();
     }
 
+    @Test
+    void eachUnusedPackWaitsForADelayOfItsOwn() {
+        sim.append(5, a);
+        leader.settle();
+        sim.append(5, b);
+        leader.settle();
+        assertThat(sim.objects).hasSize(2);
+
+        sim.apply(new Command.Delete("a", 0));
+        leader.runFor(TierSimulation.DELETE_DELAY.dividedBy(2));
+        sim.apply(new Command.Delete("b", 0));
+        leader.runFor(TierSimulation.DELETE_DELAY.minusSeconds(5));
+        assertThat(sim.objects).hasSize(1);
+        leader.runFor(Duration.ofSeconds(10));
+        assertThat(sim.objects).isEmpty();
+    }
+
+    /** A new leader first bars the ids of its predecessor, which also notes the time in unused packs. */
+    @ParameterizedTest
+    @CsvSource({"false", "true"})
+    void slowRoundDoesNotShortenTheDelay(boolean newLeader) {
+        sim.append(5, a);
+        leader.settle();
+        TierSimulation.Leader slow = newLeader ? sim.elect() : leader;
+        sim.nowMs += TierSimulation.DELETE_DELAY.toMillis();
+        TierMember.Round begun = slow.round();
+
+        sim.nowMs += TierSimulation.DELETE_DELAY.toMillis();
+        sim.apply(new Command.Delete("a", 0));
+        slow.work.run(begun);
+
+        slow.runFor(TierSimulation.DELETE_DELAY.minusSeconds(5));
+        assertThat(sim.objects).hasSize(1);
+        slow.runFor(Duration.ofSeconds(10));
+        assertThat(sim.objects).isEmpty();
+    }
+
     /** A store refuses to decrypt with a wrong key file, and is empty at a wrong location. A takeover changes the history. */
     @ParameterizedTest
     @CsvSource({"first, true", "first, false", "second, true", "second, false"})

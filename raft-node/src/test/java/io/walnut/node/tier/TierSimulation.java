@@ -303,6 +303,11 @@ final class TierSimulation implements AutoCloseable {
         }
 
         @Override
+        public long nowMs() {
+            return nowMs;
+        }
+
+        @Override
         public List<String> votersInDirectory() {
             return voters;
         }
