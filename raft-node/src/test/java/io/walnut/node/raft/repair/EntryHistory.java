@@ -9,10 +9,11 @@ import com.google.common.collect.SetMultimap;
 import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.simulation.BrokenRule;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -36,7 +37,12 @@ final class EntryHistory {
     /** The values of each entry's live records. */
     private final SetMultimap<Proposal, String> live = LinkedHashMultimap.create();
 
-    private final Set<String> removed = new LinkedHashSet<>();
+    /** The entry that has removed or archived each value. */
+    private final Map<String, Long> removedBy = new HashMap<>();
+
+    /** The records of each producer's transaction. */
+    private final ListMultimap<Long, Written> transactions =
+            MultimapBuilder.treeKeys().arrayListValues().build();
 
     /** A record. No two have the same value. */
     private record Written(Proposal entry, String value) {}
@@ -86,21 +92,44 @@ final class EntryHistory {
         Proposal entry = proposed.get(id);
         commit(entry.previous);
         committed.add(entry);
-        if (entry.command instanceof Command.Append append) {
-            for (Command.AppendItem item : append.items()) {
-                VALUE.matcher(ISO_8859_1.decode(item.bytes().duplicate()))
-                        .results()
-                        .forEach(value -> {
-                            records.put(item.logId(), new Written(entry, value.group()));
-                            live.put(entry, value.group());
-                        });
+        switch (entry.command) {
+            case Command.Append append -> append.items().forEach(item -> add(entry, item));
+            case Command.Trim(String _, long logId, long offset) -> remove(entry, logId, 0, offset);
+            case Command.Compact compact -> {
+                OffsetRanges gaps = compact.compaction().removed();
+                for (int i = 0; i < gaps.size(); i++) {
+                    remove(entry, compact.logId(), gaps.from(i), gaps.to(i));
+                }
             }
-        } else if (entry.command instanceof Command.Trim(String _, long logId, long offset)) {
-            records.get(logId).subList(0, (int) offset).forEach(record -> {
-                live.remove(record.entry, record.value);
-                removed.add(record.value);
-            });
+            case Command.Archive archive ->
+                archive.extents().forEach(extent -> remove(entry, extent.logId(), 0, extent.toOffset()));
+            case Command.EndTransaction end
+            when !end.commit() -> {
+                transactions.get(end.producer().producerId()).forEach(record -> remove(entry, record));
+                records.put(LogTraffic.Log.TRANSACTIONAL.id(), new Written(entry, "")); // an abort uses up an offset
+            }
+            case null, default -> {}
         }
+    }
+
+    private void add(Proposal entry, Command.AppendItem item) {
+        VALUE.matcher(ISO_8859_1.decode(item.bytes().duplicate())).results().forEach(value -> {
+            var record = new Written(entry, value.group());
+            records.put(item.logId(), record);
+            live.put(entry, record.value);
+            if (item.transactional()) {
+                transactions.put(item.producerId(), record);
+            }
+        });
+    }
+
+    private void remove(Proposal by, long logId, long fromOffset, long toOffset) {
+        records.get(logId).subList((int) fromOffset, (int) toOffset).forEach(record -> remove(by, record));
+    }
+
+    private void remove(Proposal by, Written record) {
+        live.remove(record.entry, record.value);
+        removedBy.putIfAbsent(record.value, by.index());
     }
 
     boolean isCommitted(TermIndex id) {
@@ -135,8 +164,9 @@ final class EntryHistory {
         return live.get(entry);
     }
 
-    boolean isRemoved(String value) {
-        return removed.contains(value);
+    /** Returns whether an entry up to this index has removed a value from the members' logs. */
+    boolean isRemoved(String value, long index) {
+        return removedBy.containsKey(value) && removedBy.get(value) <= index;
     }
 
     String value(long logId, long offset) {

@@ -32,7 +32,7 @@ class MaintenanceLoopTest {
     @BeforeEach
     @Timeout(value = 300, threadMode = Timeout.ThreadMode.SAME_THREAD)
     void start() throws IOException {
-        world = new RepairWorld(scheduler, scheduler.random());
+        world = new RepairWorld(scheduler, scheduler.random(), List.of(LogTraffic.Log.QUIET, LogTraffic.Log.BUSY));
         n1 = world.raft.member("n1");
     }
 
@@ -78,7 +78,7 @@ class MaintenanceLoopTest {
         scheduler.runReady();
         assertThat(n1.log.wal().startLsn()).isGreaterThan(1);
         flip(1);
-        world.finish();
+        world.repairAll();
         assertThat(world.raft.member("n3").snapshot().getIndex()).isEqualTo(5);
     }
 
@@ -95,7 +95,7 @@ class MaintenanceLoopTest {
         world.raft.stand(n1);
         world.raft.replicate(1);
         n1.log.purgeAllBefore(n1.takeSnapshot());
-        world.finish();
+        world.repairAll();
         assertThat(world.raft.member("n3").snapshot().getIndex()).isEqualTo(6);
     }
 
@@ -108,7 +108,7 @@ class MaintenanceLoopTest {
         n1.start();
         assertThat(n1.directory).isDirectoryNotContaining("glob:**/damaged-*");
         assertThat(n1.applied()).isEqualTo(4);
-        world.finish();
+        world.repairAll();
     }
 
     @Test
@@ -120,7 +120,7 @@ class MaintenanceLoopTest {
         n1.crash();
         n1.start();
         assertThat(n1.votingRule()).isEqualTo(VotingRule.DAMAGED_LOG);
-        world.finish();
+        world.repairAll();
     }
 
     @Test
@@ -135,7 +135,7 @@ class MaintenanceLoopTest {
         }
 
         assertThat(n1.leads()).isFalse();
-        world.finish();
+        world.repairAll();
     }
 
     @Test
@@ -152,7 +152,7 @@ class MaintenanceLoopTest {
         n2.start();
 
         assertThat(n2.log.wal().read(3).lsn()).isEqualTo(3);
-        world.finish();
+        world.repairAll();
     }
 
     @Test

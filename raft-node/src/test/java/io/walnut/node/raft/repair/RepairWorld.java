@@ -2,7 +2,6 @@ package io.walnut.node.raft.repair;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import io.walnut.node.pack.PackWriter;
 import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.repair.EntryHistory.Proposal;
 import io.walnut.node.raft.storage.DroppedSegments;
@@ -15,11 +14,10 @@ import io.walnut.node.simulation.Scheduler;
 import io.walnut.node.simulation.World;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalRecord;
-import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.IndexMaintenance;
-import io.walnut.wal.record.BatchWriter;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,7 +29,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
-import java.util.stream.Stream;
 import org.apache.ratis.server.protocol.TermIndex;
 
 /**
@@ -42,7 +39,6 @@ public final class RepairWorld implements World {
     /** A good length for a run. */
     public static final int STEPS = 120;
 
-    private static final List<String> LOGS = List.of("quiet", "busy");
     private static final Path MEMORY = Path.of("/dev/shm");
     private static final int MAX_JOB_STEPS = 5_000;
     private static final int SECONDS_TO_HEAL = 120;
@@ -51,6 +47,7 @@ public final class RepairWorld implements World {
     private enum Event {
         APPEND(8),
         TRIM(2),
+        REMOVE(2),
         REPLICATE(3),
         ELECT(1),
         STEP_JOBS(3),
@@ -78,18 +75,26 @@ public final class RepairWorld implements World {
     private final Path directory;
     final ScriptedRaft raft;
     private final DiskCopies copies;
-    private int records;
+    private final LogTraffic traffic;
+    private final RemovedRecords removed;
 
     /** Each seed has its own mixture. */
     private final List<Event> events = new ArrayList<>();
 
     public RepairWorld(Scheduler scheduler, RandomGenerator random) throws IOException {
+        this(scheduler, random, List.of(LogTraffic.Log.values()));
+    }
+
+    /** Only a world with all logs can take steps and finish. */
+    RepairWorld(Scheduler scheduler, RandomGenerator random, List<LogTraffic.Log> logs) throws IOException {
         this.scheduler = scheduler;
         this.directory = Files.isWritable(MEMORY)
                 ? Files.createTempDirectory(MEMORY, "walnut-repair")
                 : Files.createTempDirectory("walnut-repair");
         this.raft = new ScriptedRaft(directory, scheduler, random.nextBoolean() ? 8 : IndexMaintenance.HEAP_BATCHES);
         this.copies = new DiskCopies(raft, scheduler);
+        this.traffic = new LogTraffic(raft, scheduler);
+        this.removed = new RemovedRecords(raft, scheduler);
         for (Event event : Event.values()) {
             events.addAll(Collections.nCopies(event.weight << random.nextInt(3), event));
         }
@@ -100,9 +105,7 @@ public final class RepairWorld implements World {
         SimulatedMember first = raft.members.getFirst();
         raft.stand(first);
         raft.propose(first, new Command.Upgrade(StateVersion.latest()));
-        for (String log : LOGS) {
-            raft.propose(first, new Command.Create(0, log, LogSettings.KEEP_ALL));
-        }
+        traffic.create(first, logs);
         raft.replicate(Integer.MAX_VALUE);
     }
 
@@ -112,7 +115,8 @@ public final class RepairWorld implements World {
         SimulatedMember member = raft.members.get(random.nextInt(raft.members.size()));
         switch (event) {
             case APPEND -> append(member, random);
-            case TRIM -> trim(random);
+            case TRIM -> traffic.trim(random);
+            case REMOVE -> traffic.remove(random);
             case REPLICATE -> raft.replicate(random.nextInt(1, 8));
             case ELECT -> raft.stand(member);
             case STEP_JOBS -> {
@@ -148,6 +152,7 @@ public final class RepairWorld implements World {
         checkVotes();
         checkCopies();
         raft.members.forEach(this::checkReducedEntries);
+        removed.checkDeadlines();
     }
 
     // ---- events
@@ -157,44 +162,12 @@ public final class RepairWorld implements World {
         if (leader == null) {
             return;
         }
-        int count = random.nextInt(1, 6);
-        scheduler.say(leader + " appends records as entries " + leader.log.getNextIndex() + " to "
-                + (leader.log.getNextIndex() + count - 1) + ".");
-        for (int i = 0; i < count; i++) {
-            raft.propose(
-                    leader,
-                    new Command.Append(
-                            0,
-                            Stream.generate(() -> batch(random))
-                                    .limit(random.nextInt(1, 4))
-                                    .toList()));
-        }
+        traffic.append(leader, random);
         if (random.nextInt(4) > 0) {
             raft.replicate(Integer.MAX_VALUE);
         }
         if (random.nextBoolean()) {
             raft.markCommit(leader);
-        }
-    }
-
-    private Command.AppendItem batch(RandomGenerator random) {
-        boolean quiet = random.nextInt(4) == 0;
-        var batch = new BatchWriter();
-        for (int left = random.nextInt(1, 4); left > 0; left--) {
-            batch.put(("<record " + ++records + " " + "x".repeat(random.nextInt(quiet ? 100 : 800)) + ">")
-                    .getBytes(ISO_8859_1));
-        }
-        return new Command.AppendItem(
-                quiet ? 1 : 2, 0, 0, 0, batch.count(), PackWriter.crc32c(batch.bytes()), batch.bytes());
-    }
-
-    private void trim(RandomGenerator random) throws IOException {
-        int logId = random.nextInt(8) == 0 ? 1 : 2;
-        int offset = raft.history.endOffset(logId) - random.nextInt(4);
-        SimulatedMember leader = raft.leader().orElse(null);
-        if (leader != null && offset > 0) {
-            scheduler.say(leader + " trims the " + LOGS.get(logId - 1) + " log to offset " + offset + ".");
-            raft.propose(leader, new Command.Trim(LOGS.get(logId - 1), logId, offset));
         }
     }
 
@@ -331,9 +304,16 @@ public final class RepairWorld implements World {
         member.state.index().eachBatch(0, member.applied() + 1, (log, batch) -> {
             try {
                 StoredFrame.StoredEntry entry = stored(member, batch.lsn());
-                String first = raft.history.value(log.id(), Math.max(log.startOffset(), batch.baseOffset()));
+                OffsetRanges gaps = member.state
+                        .index()
+                        .span(log.id(), 0, 0)
+                        .orElseThrow()
+                        .compaction()
+                        .removed();
                 BrokenRule.check(
-                        entry.payload().contains(first),
+                        LongStream.range(Math.max(log.startOffset(), batch.baseOffset()), batch.endOffset())
+                                .filter(offset -> gaps.skip(offset) == offset)
+                                .allMatch(offset -> entry.payload().contains(raft.history.value(log.id(), offset))),
                         "reduced too far",
                         () -> member + "'s entry " + batch.lsn() + " lacks a record that its log '" + log.name()
                                 + "' still has");
@@ -353,7 +333,7 @@ public final class RepairWorld implements World {
         List<SimulatedMember> erasing = raft.members.stream()
                 .filter(member -> member.eraseWithin.isPositive())
                 .toList();
-        scheduler.say("An operator deletes the logs that were set aside, and half of the deadline for erasure passes.");
+        scheduler.say("An operator deletes the logs that were set aside.");
         for (SimulatedMember member : erasing) {
             for (Path file : Rot.files(member.directory, "")) {
                 if (file.getFileName().toString().startsWith("damaged-")) {
@@ -369,42 +349,69 @@ public final class RepairWorld implements World {
                 }
             }
         }
-        for (int i = 0; i < 8 && !erasing.isEmpty(); i++) {
+        if (!erasing.isEmpty()) {
+            scheduler.say("Half of the deadline for erasure passes."); // the other half is for hidden logs
+            awaitErasure(erasing, 8);
+            traffic.appendAndRemove(scheduler.random());
+            raft.replicate(Integer.MAX_VALUE);
+            scheduler.say("One pass of erasure becomes due, and has time to end.");
+            awaitErasure(erasing, 5);
+        }
+    }
+
+    private void awaitErasure(List<SimulatedMember> erasing, int sixteenthsOfDeadline) throws IOException {
+        for (int i = 0; i < sixteenthsOfDeadline; i++) {
             runAfter(ERASE_WITHIN.dividedBy(16));
         }
         for (SimulatedMember member : erasing) {
-            try (Stream<Path> files = Files.walk(member.directory)) {
-                for (Path file : files.filter(Files::isRegularFile).toList()) {
-                    BrokenRule.check(
-                            EntryHistory.VALUE
-                                    .matcher(Files.readString(file, ISO_8859_1))
-                                    .results()
-                                    .noneMatch(value -> raft.history.isRemoved(value.group())),
-                            "erasure",
-                            () -> directory.relativize(file) + " has a removed record");
-                }
-            }
+            removed.checkErased(member, Long.MAX_VALUE);
             BrokenRule.check(
                     !member.maintenance.isErasureOverdue(), "erasure", () -> member + " reports that it is late");
             checkRecords(member);
         }
     }
 
+    private void checkCleaning() throws IOException {
+        for (int i = 0; i < 2; i++) { // Raft needs its last entry, so that must be a new one
+            raft.markCommit(raft.leader().orElseThrow());
+            raft.replicate(Integer.MAX_VALUE);
+        }
+        raft.replicate(Integer.MAX_VALUE);
+        for (SimulatedMember member : raft.members) {
+            ifUp(member, " is asked to clean.", () -> member.maintenance.clean());
+        }
+        if (heal()) {
+            for (SimulatedMember member : raft.members) {
+                removed.checkCleaned(member);
+                checkRecords(member);
+            }
+        }
+    }
+
     @Override
     public void finish() throws IOException {
+        if (repairAll()) {
+            checkErasure();
+            checkCleaning();
+        }
+    }
+
+    /** Ends all faults, and demands that every member has every live record. Returns false if the cluster needs an operator. */
+    boolean repairAll() throws IOException {
         scheduler.say("All faults end.");
         reconnect();
         raft.members.forEach(member -> member.changesUntilPowerCut = 0);
         if (!heal()) {
-            return;
+            return false;
         }
         for (SimulatedMember member : raft.members) {
             ifUp(member, " is asked to scrub.", () -> member.maintenance.scrub());
         }
-        if (heal()) {
-            raft.members.forEach(this::checkRecords);
-            checkErasure();
+        if (!heal()) {
+            return false;
         }
+        raft.members.forEach(this::checkRecords);
+        return true;
     }
 
     /** Returns false if the cluster needs an operator. */
