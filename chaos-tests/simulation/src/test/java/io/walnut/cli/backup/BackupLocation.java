@@ -1,67 +1,202 @@
 package io.walnut.cli.backup;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.walnut.cli.output.Terminal;
+import io.walnut.node.batch.RecordPage;
 import io.walnut.node.config.ObjectStoreConfig;
 import io.walnut.node.grpc.admin.BackupSource;
 import io.walnut.node.objects.DirectoryObjectStore;
+import io.walnut.node.objects.EncryptionKeys;
 import io.walnut.node.raft.RaftOptions;
-import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.operator.RestoredRecords;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.io.Writer;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.NullUnmarked;
+import picocli.CommandLine;
 
-/** Gives the simulation the code behind the backup commands, on a directory. */
+/** Gives the simulation the backup commands, or the code behind those that need a connection or a clock, on a directory. */
 @NullUnmarked
 public final class BackupLocation {
-    private final Archive archive;
+    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final Pattern SKIP_TO = Pattern.compile("add --skip-to (\\d+)");
 
-    /** What {@code restore-log} would copy, and the index that it prints. */
-    public record FoundLog(long id, long index, Map<Long, WrittenRecord> records) {}
+    private static final ByteArrayOutputStream OUT = new ByteArrayOutputStream();
 
-    public BackupLocation(Path directory, InstantSource clock) {
-        this.archive = new Archive(new DirectoryObjectStore(directory), clock);
+    // Shared, because building a parser takes longer than running a command.
+    private static final CommandLine POINT = new CommandLine(new WithPoint());
+    private static final CommandLine COMMANDS = new CommandLine(
+                    new BackupCommand(new Terminal(null, OUT, System.err, false, (_, _) -> null)))
+            .setCaseInsensitiveEnumValuesAllowed(true);
+
+    private final Path directory;
+    private final Path keyFile;
+    private final EncryptionKeys keys;
+    private InstantSource clock;
+
+    @CommandLine.Command
+    static final class WithPoint {
+        @CommandLine.Mixin
+        RestorePoint point;
     }
 
-    /** Returns the packs that the backup lacks. */
-    public List<Pack> create(BackupSource source) throws IOException, InterruptedException {
-        try (var run = new BackupRun(archive, false)) {
-            run.store(source, List.of());
-            return run.lostPacks();
+    public record Created(String id, List<PackId> lost, long copiedBytes) {}
+
+    /** What a command has printed. */
+    public record Output(int exitCode, List<JsonNode> rows, String errors) {
+        public List<String> column(String name) {
+            return rows.stream().map(row -> row.path(name).asText()).toList();
         }
     }
 
-    public void prune(int keep) throws IOException, InterruptedException {
-        archive.prune(keep, Instant.MAX, false);
+    /** Gets what {@code restore-log} would copy. */
+    public interface FoundLog {
+        void accept(long id, LogStateMachine state, RestoredRecords records);
+    }
+
+    public BackupLocation(Path parent, boolean encrypted, InstantSource clock) throws IOException {
+        this.directory = Files.createDirectory(parent.resolve("location"));
+        this.keyFile = parent.resolve("keys");
+        this.keys = encrypted ? EncryptionKeys.create(keyFile) : null;
+        this.clock = clock;
+    }
+
+    private Archive open(boolean toCreate) throws IOException {
+        return new Archive(ArchiveEncryption.apply(new DirectoryObjectStore(directory), keys, toCreate), clock);
+    }
+
+    /** Opens the location as a command without {@code --key-file} does, or as {@code create} does with a new key file. */
+    public void openWithWrongKeys(boolean none, Path scratch) throws IOException {
+        var _ = ArchiveEncryption.apply(
+                new DirectoryObjectStore(directory),
+                none ? null : EncryptionKeys.create(scratch.resolve("keys")),
+                !none);
+    }
+
+    public boolean isEncrypted() {
+        return keys != null;
+    }
+
+    /** Advances the clock by which locks expire. */
+    public void later(Duration time) {
+        clock = InstantSource.offset(clock, time);
+    }
+
+    public Path path(String object) {
+        return directory.resolve(object);
+    }
+
+    /** Returns the names of the objects in a folder, each with that folder. */
+    public List<String> names(String folder) throws IOException {
+        return new DirectoryObjectStore(directory)
+                .list(folder).stream().map(name -> folder + "/" + name).toList();
+    }
+
+    /** Returns the objects that the description of a backup names. */
+    public List<String> blocks(String id) throws IOException {
+        return open(false).read(BackupId.parse(id).orElseThrow()).blocks().stream()
+                .map(hash -> Archive.BLOCKS + "/" + hash)
+                .toList();
+    }
+
+    /** Runs {@code walnut backup COMMAND LOCATION OPTIONS}. */
+    public Output run(String command, String... options) throws IOException {
+        List<String> arguments = arguments(options);
+        arguments.addAll(0, List.of(command, "--output", "jsonl"));
+        var errors = new StringWriter();
+        OUT.reset();
+        int exitCode = COMMANDS.setErr(new PrintWriter(errors, true)).execute(arguments.toArray(String[]::new));
+        return new Output(
+                exitCode,
+                JSON.readerFor(JsonNode.class)
+                        .<JsonNode>readValues(OUT.toByteArray())
+                        .readAll(),
+                errors.toString());
+    }
+
+    private List<String> arguments(String... options) {
+        List<String> arguments = new ArrayList<>(List.of(directory.toString()));
+        arguments.addAll(List.of(options));
+        if (isEncrypted()) {
+            arguments.addAll(List.of("--key-file", keyFile.toString()));
+        }
+        return arguments;
+    }
+
+    private Restore restoreTo(String... point) throws IOException {
+        var _ = POINT.parseArgs(arguments(point).toArray(String[]::new));
+        return POINT.<WithPoint>getCommand().point.open();
+    }
+
+    public Created create(BackupSource source, boolean full) throws IOException, InterruptedException {
+        try (var run = new BackupRun(open(true), full)) {
+            return new Created(
+                    run.store(source, List.of()).id(),
+                    run.lostPacks().stream().map(Pack::id).toList(),
+                    run.copiedBytes());
+        }
+    }
+
+    /** Returns the ids of the removed backups. */
+    public List<String> prune(int keep, Instant before, boolean dryRun) throws IOException, InterruptedException {
+        return open(false).prune(keep, before, dryRun).removed().stream()
+                .map(BackupId::toString)
+                .toList();
     }
 
     /** Returns the restored index, or empty if the command refuses because an entry is missing. A time that is not null replaces the index. */
-    public OptionalLong restore(long index, Instant time, RaftOptions member, ObjectStoreConfig tier, Path scratch)
+    public OptionalLong restore(
+            long index, Instant time, RaftOptions member, ObjectStoreConfig tier, boolean allowIncomplete, Path scratch)
             throws IOException, InterruptedException {
+        Restore restore =
+                time == null ? restoreTo("--to-index", Long.toString(index)) : restoreTo("--to-time", time.toString());
         try (var copies = new PackCopies(Optional.of(tier), member.groupId(), new PrintWriter(Writer.nullWriter()))) {
             copies.keep();
-            return OptionalLong.of(
-                    new Restore(archive, archive.ids(), index, time).into(member, scratch, copies, false));
+            return OptionalLong.of(restore.into(member, scratch, copies, allowIncomplete));
         } catch (BackupEntries.MissingEntryException e) {
             return OptionalLong.empty();
         }
     }
 
-    /** Reads the last state of a log that the backups have. */
-    public FoundLog readLog(String name, boolean onlyDeleted, Path scratch) throws IOException, InterruptedException {
-        try (BackupState state =
-                new Restore(archive, archive.ids(), -1, null).stateWith(name, true, onlyDeleted, scratch)) {
+    /** Reads a log at an index, or else its last state that the backups have. */
+    public void readLog(String name, OptionalLong index, boolean onlyDeleted, Path scratch, FoundLog found)
+            throws IOException, InterruptedException {
+        Restore restore = index.isEmpty() ? restoreTo() : restoreTo("--to-index", Long.toString(index.getAsLong()));
+        try (BackupState state = restore.stateWith(name, index.isEmpty(), onlyDeleted, scratch)) {
             LogInfo log = state.logs().describe(name).orElseThrow();
-            return new FoundLog(log.id(), state.index(), RestoredRecords.read(log, offset -> state.read(log, offset)));
+            found.accept(log.id(), state.logs(), RestoredRecords.read(log, offset -> read(state, log, offset)));
         }
+    }
+
+    /** Follows the advice in the error for lost records. */
+    private static RecordPage read(BackupState state, LogInfo log, long offset) throws IOException {
+        try {
+            return state.read(log, offset);
+        } catch (IOException e) {
+            Matcher advice = SKIP_TO.matcher(e.getMessage());
+            throw advice.find() ? new RestoredRecords.LostRecordsException(Long.parseLong(advice.group(1)), e) : e;
+        }
+    }
+
+    public Optional<byte[]> readPack(Pack pack) throws IOException, InterruptedException {
+        return new BackupPacks(open(false), List.of()).readIfIntact(pack);
     }
 }

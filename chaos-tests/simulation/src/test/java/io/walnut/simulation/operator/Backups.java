@@ -2,13 +2,13 @@ package io.walnut.simulation.operator;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import com.google.protobuf.ByteString;
 import io.walnut.cli.backup.BackupLocation;
-import io.walnut.node.config.ObjectStoreConfig;
 import io.walnut.node.objects.DirectoryObjectStore;
-import io.walnut.node.raft.RaftOptions;
+import io.walnut.simulation.cluster.Damage;
 import io.walnut.simulation.cluster.SimulatedNode;
-import io.walnut.simulation.model.Feature;
 import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.operator.BackupSet.Made;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
@@ -19,153 +19,150 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.NavigableMap;
 import java.util.NavigableSet;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalLong;
-import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.random.RandomGenerator;
-import jdk.jfr.Event;
 
 /**
- * Creates, prunes and restores backups; see docs/operate/backup.md. The commands use real threads, so the driver runs each as one step,
- * during which no simulated time passes.
+ * An operator who creates, prunes and restores backups, and a location that damages them. The commands use real threads, so the driver
+ * runs each as one step, during which no simulated time passes.
  */
 public final class Backups implements Activity {
     private final Scene scene;
     private final Successor.Handover handover;
     private final SimulatedClient operator;
-    private final BackupLocation location;
+    private final BackupSet backups;
+    private final Restores restores;
     private final long firstIndex;
 
-    /** By their last entries. */
-    private final NavigableMap<Long, Made> backups = new TreeMap<>();
+    // The files of the node that served the last backup. Until a cleaner rewrites them, its next backup shares them.
+    private SimulatedNode lastNode;
+    private Path lastDirectory;
+    private NavigableSet<Long> lastGaps;
 
-    /** @param hidden the deleted logs that the cluster still had to keep */
-    private record Made(long timeMs, NavigableSet<Long> gaps, List<ModelLog> hidden) {}
-
-    public Backups(Scene scene, Successor.Handover handover) throws IOException {
+    public Backups(Scene scene, PackLedger ledger, Successor.Handover handover) throws IOException {
         this.scene = scene;
         this.handover = handover;
         this.operator = new SimulatedClient(scene, "The operator");
-        this.location = new BackupLocation(scene.group.newDirectory(), operator.environment);
+        boolean encrypted = scene.scheduler.random().nextInt(4) == 0;
+        this.backups = new BackupSet(
+                scene, ledger, new BackupLocation(scene.group.newDirectory(), encrypted, operator.environment));
+        this.restores = new Restores(scene, ledger, backups);
         this.firstIndex = scene.model.index();
     }
 
     @Override
     public List<Event> events() {
-        return List.of(new Event(2, random -> {
-            switch (backups.isEmpty() ? 0 : random.nextInt(8)) {
-                case 0, 1 -> create(random);
-                case 2 -> prune(1 + random.nextInt(2));
-                case 3, 4 -> restore(random);
-                case 5, 6 -> restoreLog(Scene.anyLog(random), random.nextInt(4) == 0);
+        return List.of(new Event(3, random -> {
+            switch (backups.made.isEmpty() ? 0 : random.nextInt(12)) {
+                case 0, 1, 2 -> create(random, anyNode(random), random.nextInt(8) == 0);
+                case 3 -> prune(random);
+                case 4, 5 -> restore(random);
+                case 6 -> restores.restoreLog(Scene.anyLog(random), random.nextInt(4) == 0);
+                case 7 -> restores.restoreLogAtAnyPoint(random, Scene.anyLog(random));
+                case 8, 9, 10 -> damage(random);
                 default -> deleteByMistake(random);
             }
         }));
     }
 
-    private void create(RandomGenerator random) throws Exception {
-        SimulatedNode node = operator.anyNode(random);
+    private SimulatedNode anyNode(RandomGenerator random) {
+        SimulatedNode any = operator.anyNode(random);
+        return random.nextBoolean() && lastNode != null ? lastNode : any;
+    }
+
+    private Optional<Made> create(RandomGenerator random, SimulatedNode node, boolean full) throws Exception {
+        return create(random, node, full, true);
+    }
+
+    /** Does nothing if the node lags, or if nothing has happened since the last backup. */
+    private Optional<Made> create(RandomGenerator random, SimulatedNode node, boolean full, boolean withMishaps)
+            throws Exception {
         boolean current = scene.scheduler.runUntil(
                 () -> node.running()
                         .filter(run -> run.member().appliedIndex() == scene.model.index())
                         .isPresent(),
                 Duration.ofMillis(500));
         long index = scene.model.index();
-        if (!current || backups.containsKey(index)) {
-            return;
+        if (!current || backups.made.containsKey(index)) {
+            return Optional.empty();
         }
         boolean clean = random.nextInt(3) == 0;
-        operator.say("backs up " + node.id + " at index " + index + (clean ? ", just after a cleaning" : ""));
+        int mishap = withMishaps ? random.nextInt(4) : -1;
+        operator.say("backs up " + node.id + " at index " + index + (full ? " with --full" : "")
+                + (clean ? ", just after a cleaning" : ""));
         node.takeSnapshot(clean);
-        try (var files = new MemberDirectory(scene, scene.group.newDirectory())) {
+        if (clean || !node.equals(lastNode)) {
+            lastNode = node;
+            lastDirectory = scene.group.newDirectory();
+            lastGaps = new TreeSet<>();
+        }
+        try (var files = new MemberDirectory(scene, lastDirectory)) {
+            files.gaps.addAll(lastGaps);
             files.write(node.disk, index);
-            List<Pack> lost = location.create(files.hold(node.id));
-            check(lost.isEmpty(), "a backup is complete", lost::toString);
-            long keptSinceMs = scene.scheduler.millis()
-                    + scene.model.clockSlackMs
-                    - node.config.tier().deleteDelay().toMillis();
-            List<ModelLog> hidden = scene.model.allLogs().stream()
-                    .filter(log -> log.hidden
-                            && log.deletedIndex > firstIndex
-                            && scene.group.entry(log.deletedIndex).timeMs() > keptSinceMs)
-                    .toList();
-            backups.put(index, new Made(scene.scheduler.millis(), files.gaps, hidden));
+            lastGaps = files.gaps;
+            var snapshot = new NodeSnapshot(
+                    scene.group.history,
+                    node.id,
+                    scene.scheduler.millis(),
+                    files.hold(),
+                    scene.group.store.direct(),
+                    (_, _) -> {});
+            if (mishap == 0) {
+                backups.createInVain(random, snapshot);
+            }
+            Made made = backups.create(snapshot, full, files.gaps, hiddenLogs(node));
+            if (mishap == 1) {
+                backups.createAgain(snapshot);
+            }
+            return Optional.of(made);
         }
     }
 
-    private void prune(int keep) throws Exception {
-        operator.say("prunes all backups but " + keep);
-        location.prune(keep);
-        while (backups.size() > keep) {
-            backups.pollFirstEntry();
-        }
+    private List<ModelLog> hiddenLogs(SimulatedNode node) {
+        long keptSinceMs = scene.scheduler.millis()
+                + scene.model.clockSlackMs
+                - node.config.tier().deleteDelay().toMillis();
+        return scene.model.allLogs().stream()
+                .filter(log -> log.hidden
+                        && log.deletedIndex > firstIndex
+                        && scene.group.entry(log.deletedIndex).timeMs() > keptSinceMs)
+                .toList();
     }
 
-    /** Returns whether the next backup has all entries from the previous one up to an index. */
-    private boolean canReplayTo(long index) {
-        long base = Objects.requireNonNullElse(backups.lowerKey(index), -1L);
-        return backups.ceilingEntry(index)
-                .getValue()
-                .gaps
-                .subSet(base + 1, index + 1)
-                .isEmpty();
+    private void prune(RandomGenerator random) throws Exception {
+        int keep = 1 + random.nextInt(2);
+        Made any = Scene.pick(random, List.copyOf(backups.made.values()));
+        boolean within = random.nextInt(3) == 0;
+        operator.say("prunes all backups but " + keep + (within ? ", and keeps those from index " + any.index() : ""));
+        backups.prune(keep, within ? Instant.ofEpochMilli(any.timeMs()) : Instant.MAX);
+        backups.verifyIntact();
     }
 
     private void restore(RandomGenerator random) throws Exception {
-        long backup = random.nextBoolean() ? backups.lastKey() : Scene.pick(random, List.copyOf(backups.keySet()));
-        long wanted = random.nextInt(3) == 0 ? backup : backup - random.nextLong(1 + backup / 2);
-        long timeMs = scene.group.entry(wanted).timeMs();
-        boolean byTime = random.nextInt(4) == 0
-                && scene.model.clockSlackMs == 0
-                && timeMs < backups.lastEntry().getValue().timeMs
-                && scene.model.allLogs().stream().anyMatch(log -> log.createdIndex <= wanted);
-        operator.say("restores to " + (byTime ? "the time of " : "") + "index " + wanted);
-        RaftOptions member = MemberDirectory.options(Successor.nextId(scene), scene.group.newDirectory());
-        Path tier = scene.group.newDirectory();
-        var config = new ObjectStoreConfig(
-                tier.toString(),
-                scene.group.nodes.getFirst().config.tierStore().orElseThrow().s3(),
-                Optional.empty(),
-                false);
-        OptionalLong restored = location.restore(
-                wanted, byTime ? Instant.ofEpochMilli(timeMs) : null, member, config, scene.group.newDirectory());
-        if (restored.isEmpty()) {
-            operator.say("learns that the backups lack an entry");
-            check(
-                    byTime
-                            ? backups.keySet().stream()
-                                    .anyMatch(last -> backups.get(last).timeMs > timeMs && !canReplayTo(last))
-                            : !backups.containsKey(wanted) && !canReplayTo(wanted),
-                    "a restore is refused only for a missing entry",
-                    () -> "the backups end at " + backups.keySet());
-            return;
-        }
-        long index = restored.getAsLong();
-        check(
-                byTime
-                        ? scene.model.allLogs().stream()
-                                .flatMap(log -> log.records.values().stream())
-                                .allMatch(record -> record.appendedIndex <= index
-                                        ? record.appendedMs <= timeMs
-                                        : record.appendedIndex > wanted)
-                        : index == wanted,
-                "a restore reaches the chosen point",
-                () -> "it ends at index " + index);
-        var packs = new DirectoryObjectStore(tier);
-        var successor = new Successor(scene, member, index, Feature.RESTORE);
-        successor.verify("a restore equals the model", packs);
-        if (random.nextInt(3) == 0) {
-            String folder = "packs/" + member.groupId();
-            for (String name : packs.list(folder)) {
-                scene.group
-                        .store
-                        .direct()
-                        .put(folder + "/" + name, packs.get(folder + "/" + name).orElseThrow());
+        Restores.Restored restored = restores.restoreAnyPoint(random).orElse(null);
+        if (restored != null && random.nextInt(3) == 0) {
+            var copies = new DirectoryObjectStore(restored.tier());
+            for (String file : copies.list(restored.folder())) {
+                String name = restored.folder() + "/" + file;
+                scene.group.store.direct().put(name, copies.get(name).orElseThrow());
             }
-            successor.replaceCluster(handover);
+            restored.successor().replaceCluster(handover);
+        }
+    }
+
+    private void damage(RandomGenerator random) throws Exception {
+        try (var damaged = new DamagedBackup(restores, random)) {
+            damaged.verify();
+            damaged.restore(random);
+            damaged.prune();
+            if (random.nextBoolean() && !scene.group.store.hasDamage()) {
+                Optional<Made> newer = create(random, anyNode(random), damaged.damage != Damage.LOST, false);
+                if (newer.isPresent()) {
+                    damaged.verifyCure(newer.get());
+                }
+            }
         }
     }
 
@@ -181,41 +178,30 @@ public final class Backups implements Activity {
             });
         });
         scene.scheduler.runFor(Duration.ofMillis(random.nextLong(1000)));
-        create(random);
-        restoreLog(name, false);
+        var _ = create(random, anyNode(random), false);
+        restores.restoreLog(name, false);
     }
 
-    private void restoreLog(String name, boolean onlyDeleted) throws InterruptedException {
-        operator.say("runs restore-log for " + name + (onlyDeleted ? " with --deleted" : ""));
-        try {
-            BackupLocation.FoundLog found = location.readLog(name, onlyDeleted, scene.group.newDirectory());
-            operator.say("gets " + found.records().size() + " records as of index " + found.index());
-            ModelLog log = scene.model.log(found.id());
-            RestoredRecords.compare(
-                    "restore-log returns the whole log",
-                    found.records(),
-                    log,
-                    Math.min(backups.lastKey(), log.deletedIndex - 1));
-            log.mark(Feature.RESTORE_LOG);
-        } catch (IOException e) {
-            operator.say("learns that the log cannot be restored");
-            check(!mustRestore(name, onlyDeleted), "restore-log finds what the backups have", e::getMessage);
+    /** Makes a backup, and checks it with one of the commands that read it. The run stays on its cluster. */
+    void createAndRestore(RandomGenerator random, SimulatedNode node) throws Exception {
+        if (create(random, node, false).isPresent()) {
+            switch (random.nextInt(3)) {
+                case 0 -> backups.verifyIntact();
+                case 1 -> restores.restoreLog(Scene.anyLog(random), false);
+                default -> restores.restoreAnyPoint(random);
+            }
         }
     }
 
-    private boolean mustRestore(String name, boolean onlyDeleted) {
-        long last = backups.lastKey();
-        List<ModelLog> logs =
-                scene.model.named(name).filter(log -> log.createdIndex <= last).toList();
-        if (logs.stream().anyMatch(backups.get(last).hidden::contains)) {
-            return onlyDeleted || !logs.getLast().existsAt(last);
-        }
-        if (onlyDeleted
-                || logs.size() != 1) { // with several logs of one name, the command may ask the operator to choose
-            return false;
-        }
-        ModelLog log = logs.getFirst();
-        return log.existsAt(last)
-                || (backups.keySet().stream().anyMatch(log::existsAt) && canReplayTo(log.deletedIndex));
+    /** Looks for a pack in all backups, as {@code restore-packs} does. */
+    Optional<byte[]> readPack(Pack pack) throws IOException, InterruptedException {
+        Optional<byte[]> copy = backups.location.readPack(pack);
+        Optional<ByteString> original = scene.group.store.original(pack.name());
+        check(
+                copy.isPresent() == backups.has(pack.id())
+                        && (copy.isEmpty() || original.isEmpty() || original.equals(copy.map(ByteString::copyFrom))),
+                "restore-packs finds a pack in any backup",
+                pack::name);
+        return copy;
     }
 }

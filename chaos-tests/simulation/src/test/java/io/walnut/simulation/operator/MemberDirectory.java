@@ -1,11 +1,8 @@
 package io.walnut.simulation.operator;
 
-import io.walnut.node.grpc.admin.BackupSource;
-import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.members.HistoryId;
 import io.walnut.node.raft.snapshot.HeldSnapshots;
-import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
@@ -16,7 +13,6 @@ import io.walnut.simulation.cluster.ScriptedGroup;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
-import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.command.ReducedEntry;
 import java.io.Closeable;
 import java.io.IOException;
@@ -25,11 +21,9 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableSet;
-import java.util.Optional;
 import java.util.TreeSet;
 import java.util.UUID;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -66,10 +60,12 @@ final class MemberDirectory implements Closeable {
                 .withSegmentBytes(0);
     }
 
-    /** Writes the entries up to {@code last}, and the snapshot if there is one. */
+    /** Writes the entries up to {@code last} that the directory lacks, and the snapshot if there is one. */
     void write(MemberDisk disk, long last) throws IOException, InterruptedException {
         long cleanedBelow = disk.snapshot().map(MemberDisk.Snapshot::index).orElse(0L);
-        for (long index = 0; index <= last; index++) {
+        long first = wal.endLsn();
+        int earlierGaps = gaps.size();
+        for (long index = first; index <= last; index++) {
             ByteBuffer command = group.entry(index).command();
             LogEntryProto entry = entry(index, command);
             ByteBuffer stored = disk.entries().get(index);
@@ -86,7 +82,7 @@ final class MemberDirectory implements Closeable {
                 wal.roll();
             }
         }
-        if (!gaps.isEmpty()) {
+        if (gaps.size() > earlierGaps) {
             wal.compact(last + 1, entry -> !gaps.contains(entry.lsn()) || EntryTag.isReduced(entry.tag()), _ -> true);
         }
         if (disk.snapshot().isPresent()) {
@@ -114,8 +110,12 @@ final class MemberDirectory implements Closeable {
         Path index = Files.createDirectories(options.groupDirectory().resolve(LogsState.DIRECTORY));
         for (String name : snapshot.fileNames()) {
             for (String instance : List.of(name, name + ".copy")) { // not links, so that damage stays here
-                indexFiles.add(Files.copy(
-                        snapshot.files().resolve(name), index.resolve(instance), StandardCopyOption.COPY_ATTRIBUTES));
+                if (!Files.exists(index.resolve(instance))) {
+                    indexFiles.add(Files.copy(
+                            snapshot.files().resolve(name),
+                            index.resolve(instance),
+                            StandardCopyOption.COPY_ATTRIBUTES));
+                }
             }
         }
         var capture = new ReplicatedState.Capture() {
@@ -146,48 +146,12 @@ final class MemberDirectory implements Closeable {
     }
 
     /** Holds the snapshot, as a node does for a backup. */
-    BackupSource hold(String node) throws IOException {
-        return new Source(
-                group.history,
-                node,
-                group.scheduler.millis(),
-                snapshots.held().hold(1, snapshots, wal),
-                group.store.direct());
+    HeldSnapshots.Held hold() throws IOException {
+        return snapshots.held().hold(1, snapshots, wal);
     }
 
     @Override
     public void close() throws IOException {
         wal.close();
-    }
-
-    private record Source(String cluster, String node, long completeMs, HeldSnapshots.Held held, ObjectStore store)
-            implements BackupSource {
-        @Override
-        public long index() {
-            return held.index();
-        }
-
-        @Override
-        public Instant time() {
-            return Instant.ofEpochMilli(completeMs);
-        }
-
-        @Override
-        public List<SnapshotFile> files() {
-            return held.files();
-        }
-
-        @Override
-        public void download(int file, Path target) throws IOException {
-            Files.copy(held.directory().resolve(files().get(file).name()), target);
-        }
-
-        @Override
-        public Optional<byte[]> downloadIfIntact(Pack pack, List<String> others) throws IOException {
-            return store.get(pack.name()).filter(pack::hasContent);
-        }
-
-        @Override
-        public void markDamaged() {} // the backup fails, and so does the run
     }
 }

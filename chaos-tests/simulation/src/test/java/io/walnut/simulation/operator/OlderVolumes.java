@@ -97,7 +97,7 @@ public final class OlderVolumes implements Activity {
         }
         scene.scheduler.say("The operator stops the copy" + (beside ? "." : ", and returns to the newest volumes."));
         for (Pack pack : scene.model.archive().neededPacks()) {
-            check(!source.store.names(pack.name()).isEmpty(), "a copy spares the packs of its source", pack::name);
+            check(source.store.original(pack.name()).isPresent(), "a copy spares the packs of its source", pack::name);
         }
         scene.model.logs().forEach(log -> log.mark(Feature.OLDER_VOLUMES));
         for (SimulatedNode node : stopped) {

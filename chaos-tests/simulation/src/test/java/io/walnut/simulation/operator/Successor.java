@@ -3,6 +3,7 @@ package io.walnut.simulation.operator;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import com.google.protobuf.ByteString;
+import io.walnut.node.batch.RecordPage;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.repair.OfflineRepair;
@@ -11,7 +12,6 @@ import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.PageReader;
-import io.walnut.node.simulation.BrokenRule;
 import io.walnut.node.task.Environment;
 import io.walnut.simulation.cluster.MemberDisk;
 import io.walnut.simulation.cluster.ScriptedGroup;
@@ -22,6 +22,7 @@ import io.walnut.wal.Wal;
 import io.walnut.wal.WalGapException;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.command.ReducedEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -83,30 +84,46 @@ public final class Successor {
         return new UUID(0, UUID.fromString(scene.group.history).getLeastSignificantBits() + 1);
     }
 
-    /** Reads all logs before any job can change them, and compares them with the old cluster's model. */
-    void verify(String rule, ObjectStore packs) throws IOException {
+    /**
+     * Reads all logs before any job can change them, and compares them with the old cluster's model. Returns whether all records were
+     * readable.
+     */
+    boolean verify(String rule, ObjectStore packs, RestoredRecords.Losses losses) throws IOException {
+        boolean whole = true;
         try (var state = new LogsState(member.groupDirectory(), Long.MAX_VALUE);
                 var archive = new ArchiveReader(packs, Environment.system())) {
             state.load(snapshot.image().newInput(), snapshot.files());
-            check(
-                    state.index().access().startingWith("").equals(scene.model.accessAt(index)),
-                    rule,
-                    () -> "the users and ACLs differ");
             var pages = new PageReader(state::index, this::command, archive);
             for (ModelLog log : scene.model.allLogs()) {
                 Optional<LogInfo> found = state.index().describe(log.id);
                 check(found.isPresent() == log.existsAt(index), rule, () -> "found " + found + " for " + log.name);
                 if (found.isPresent()) {
-                    long end = found.get().endOffset();
-                    RestoredRecords.PageSource source =
-                            offset -> pages.read(log.id, new PageReader.Query(offset, end, 1000, 1 << 20, null))
-                                    .orElseThrow();
-                    RestoredRecords.compare(rule, RestoredRecords.read(found.get(), source), log, index);
+                    RestoredRecords records =
+                            RestoredRecords.read(found.get(), offset -> read(pages, found.get(), offset));
+                    records.compare(rule, log, index, losses);
+                    whole &= records.unreadable().isEmpty();
                     log.mark(origin);
                 }
             }
+            new RestoredState(scene, index).compareCluster(rule, state.index());
+        }
+        return whole;
+    }
+
+    /** Returns the packs that the new cluster needs. */
+    List<Pack> neededPacks() throws IOException {
+        try (var state = new LogsState(member.groupDirectory(), Long.MAX_VALUE)) {
+            state.load(snapshot.image().newInput(), snapshot.files());
+            return state.index().archive().neededPacks();
+        }
+    }
+
+    private static RecordPage read(PageReader pages, LogInfo log, long offset) throws IOException {
+        try {
+            return pages.read(log.id(), new PageReader.Query(offset, log.endOffset(), 1000, 1 << 20, null))
+                    .orElseThrow();
         } catch (PageReader.UnreadableException e) {
-            throw (BrokenRule) new BrokenRule(rule, "a record is unreadable").initCause(e);
+            throw new RestoredRecords.LostRecordsException(e.endOffset, e);
         }
     }
 
@@ -120,6 +137,7 @@ public final class Successor {
     void replaceCluster(Handover handover) throws IOException {
         scene.scheduler.say("The operator stops the old cluster, starts the new one, and restarts all clients.");
         ScriptedGroup old = scene.group;
+        old.store.undoDamage();
         old.close();
         List<ScriptedGroup.Committed> past = new ArrayList<>();
         for (long lsn = 0; lsn <= snapshot.index(); lsn++) {

@@ -31,6 +31,7 @@ public record Takeovers(Scene scene, Successor.Handover handover) implements Act
     }
 
     private void takeOver(RandomGenerator random, SimulatedNode node) throws Exception {
+        scene.group.store.undoDamage();
         long snapshotIndex =
                 node.disk.snapshot().map(MemberDisk.Snapshot::index).orElse(0L);
         long last = scene.model.index();
@@ -64,7 +65,7 @@ public record Takeovers(Scene scene, Successor.Handover handover) implements Act
                 MemberDirectory.options(takeover.outcome().group(), standby.options.directory()),
                 last,
                 Feature.TAKEOVER);
-        successor.verify("a takeover equals the model", scene.group.store.direct());
+        boolean _ = successor.verify("a takeover equals the model", scene.group.store.direct(), (_, _) -> false);
         if (random.nextInt(4) == 0) {
             successor.replaceCluster(handover);
         }

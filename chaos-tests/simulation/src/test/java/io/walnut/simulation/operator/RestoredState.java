@@ -1,0 +1,118 @@
+package io.walnut.simulation.operator;
+
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import com.google.common.collect.Maps;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.machine.Queues;
+import java.nio.ByteBuffer;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * What a restore to an index must know besides the records, and what it must have forgotten. The expected state is that of a replica
+ * which has applied the entries that the model has judged, without any image or backup, and has then aborted the open transactions.
+ */
+final class RestoredState {
+    private final Scene scene;
+    private final long index;
+    private final LogStateMachine expected = new LogStateMachine();
+    private final Set<Long> transactionalProducers = new HashSet<>();
+
+    RestoredState(Scene scene, long index) {
+        this.scene = scene;
+        this.index = index;
+        long lsn = 0;
+        for (; lsn <= index; lsn++) {
+            ByteBuffer command = scene.group.entry(lsn).command();
+            if (command != null) {
+                var _ = expected.apply(lsn, command.duplicate());
+            }
+        }
+        for (TransactionInfo known : expected.transactions()) {
+            transactionalProducers.add(known.producer().producerId());
+            if (known.status() == TransactionInfo.Status.OPEN) {
+                var _ = expected.apply(
+                        lsn++, new Command.EndTransaction(0, known.id(), known.producer(), false).encode());
+            }
+        }
+    }
+
+    /** For a restore of the whole cluster, and for a takeover. */
+    void compareCluster(String rule, LogStateMachine restored) {
+        check(
+                restored.transactions().isEmpty(),
+                "a restore forgets all transactional ids",
+                () -> restored.transactions().stream()
+                        .map(TransactionInfo::id)
+                        .sorted()
+                        .toList()
+                        .toString());
+        check(restored.version() == expected.version(), rule, () -> "the state has version " + restored.version());
+        check(
+                restored.access().startingWith("").equals(scene.model.accessAt(index)),
+                rule,
+                () -> "the users and ACLs differ");
+        for (ModelLog log : scene.model.allLogs()) {
+            if (log.existsAt(index)) {
+                compareLog(rule, log, restored);
+                compare(rule, log, identity(restored, log), identity(expected, log));
+            }
+        }
+    }
+
+    /** Compares what {@code restore-log} keeps, too. */
+    void compareLog(String rule, ModelLog log, LogStateMachine restored) {
+        check(
+                restored.openTransactions(log.id).isEmpty(),
+                "a restore aborts the open transactions",
+                () -> log.name + " has " + restored.openTransactions(log.id));
+        compare(rule, log, contents(restored, log), contents(expected, log));
+    }
+
+    private void compare(String rule, ModelLog log, Map<String, Object> found, Map<String, Object> wanted) {
+        check(
+                found.equals(wanted),
+                rule,
+                () -> log.name + " and the model at index " + index + " are " + Maps.difference(found, wanted));
+    }
+
+    private static Map<String, Object> contents(LogStateMachine state, ModelLog log) {
+        LogInfo info = state.describe(log.name).orElseThrow();
+        Map<String, Object> facts = new TreeMap<>(Map.of(
+                "start", info.startOffset(),
+                "end", info.endOffset(),
+                "sealed", info.sealed(),
+                "retention", state.settings(log.id),
+                "settings", state.policy(log.id),
+                "writer epoch", state.writerEpoch(log.id)));
+        var queues = new Queues(state);
+        state.cursors(log.name).forEach((name, cursor) -> {
+            facts.put("cursor " + name, cursor.offset());
+            queues.info(log.id, name, 0).ifPresent(queue -> {
+                facts.put("queue " + name, queue);
+                facts.put("jobs of " + name, queues.unfinished(log.id, name));
+            });
+        });
+        return facts;
+    }
+
+    private Map<String, Object> identity(LogStateMachine state, ModelLog log) {
+        return Map.of(
+                "log", state.describe(log.id),
+                "topic", state.attributes(log.id),
+                "leases", state.cursors(log.name),
+                "producers",
+                        state.producers(log.id).stream()
+                                .filter(known -> !transactionalProducers.contains(
+                                        known.producer().producerId()))
+                                .toList());
+    }
+}

@@ -1,0 +1,227 @@
+package io.walnut.simulation.operator;
+
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import io.walnut.cli.backup.DamagedBackupException;
+import io.walnut.node.config.ObjectStoreConfig;
+import io.walnut.node.objects.DirectoryObjectStore;
+import io.walnut.node.raft.RaftOptions;
+import io.walnut.simulation.model.Feature;
+import io.walnut.simulation.model.KnownFault;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.operator.BackupSet.Made;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.wal.logs.archive.Pack;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.random.RandomGenerator;
+
+/** The rules for {@code restore} and {@code restore-log}. See docs/operate/backup.md. */
+record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
+    /** A restored cluster whose records are all readable. */
+    record Restored(Successor successor, Path tier, String folder) {}
+
+    // ---- the cluster
+
+    Optional<Restored> restoreAnyPoint(RandomGenerator random) throws IOException, InterruptedException {
+        long wanted = anyPoint(random);
+        long timeMs = scene.group.entry(wanted).timeMs();
+        boolean byTime = random.nextInt(4) == 0
+                && scene.model.clockSlackMs == 0
+                && timeMs < backups.made.lastEntry().getValue().timeMs()
+                && scene.model.allLogs().stream().anyMatch(log -> log.createdIndex <= wanted);
+        Path tier = scene.group.newDirectory();
+        if (random.nextInt(4) == 0) {
+            leaveCopies(random, tier);
+        }
+        say("restores to " + (byTime ? "the time of " : "") + "index " + wanted);
+        Instant time = byTime ? Instant.ofEpochMilli(timeMs) : null;
+        try {
+            Optional<Restored> restored = restore(wanted, time, tier, false, ledger::mayBeLost);
+            check(
+                    byTime || !lacksPack(wanted),
+                    "an incomplete backup needs --allow-incomplete",
+                    () -> "it is restored");
+            return restored;
+        } catch (DamagedBackupException e) {
+            check(
+                    backups.made.headMap(byTime ? Long.MAX_VALUE : wanted, true).values().stream()
+                                    .anyMatch(backup -> !backup.isComplete())
+                            && e.getMessage().contains("--allow-incomplete"),
+                    "an intact backup can be restored",
+                    e::getMessage);
+            say("adds --allow-incomplete");
+            var _ = restore(wanted, time, tier, true, ledger::mayBeLost);
+            return Optional.empty();
+        }
+    }
+
+    private long anyPoint(RandomGenerator random) {
+        long backup =
+                random.nextBoolean() ? backups.made.lastKey() : Scene.pick(random, List.copyOf(backups.made.keySet()));
+        return random.nextInt(3) == 0 ? backup : backup - random.nextLong(1 + backup / 2);
+    }
+
+    private boolean lacksPack(long index) {
+        Made backup = backups.made.get(index);
+        return backup != null && !backup.lost().stream().allMatch(backups::has);
+    }
+
+    /** Leaves the packs of an interrupted restore to another point, whose last copy is incomplete. */
+    private void leaveCopies(RandomGenerator random, Path tier) throws IOException, InterruptedException {
+        long other = Scene.pick(random, List.copyOf(backups.made.keySet()));
+        say("interrupts a restore to index " + other);
+        RaftOptions member = newMember();
+        var _ = backups.location.restore(other, null, member, config(tier), true, scene.group.newDirectory());
+        List<String> copies = copies(tier, member);
+        if (!copies.isEmpty()) {
+            Files.write(tier.resolve(copies.getLast()), new byte[] {1});
+        }
+    }
+
+    /**
+     * Restores to an index, or to the time of its entry if {@code time} is not null. Returns empty if an entry is missing, or a record is
+     * lost.
+     */
+    Optional<Restored> restore(
+            long wanted, Instant time, Path tier, boolean allowIncomplete, RestoredRecords.Losses losses)
+            throws IOException, InterruptedException {
+        RaftOptions member = newMember();
+        OptionalLong restored = backups.location.restore(
+                wanted, time, member, config(tier), allowIncomplete, scene.group.newDirectory());
+        if (restored.isEmpty()) {
+            say("learns that the backups lack an entry");
+            check(
+                    time == null
+                            ? !backups.made.containsKey(wanted) && mayRefuse(wanted)
+                            : backups.made.values().stream()
+                                    .anyMatch(next -> next.timeMs() > time.toEpochMilli() && mayRefuse(next.index())),
+                    "a restore is refused only for a missing entry",
+                    () -> "the backups end at " + backups.made.keySet());
+            return Optional.empty();
+        }
+        long index = restored.getAsLong();
+        check(
+                time == null
+                        ? index == wanted
+                        : scene.model.allLogs().stream()
+                                .flatMap(log -> log.records.values().stream())
+                                .allMatch(record -> record.appendedIndex <= index
+                                        ? record.appendedMs <= time.toEpochMilli()
+                                        : record.appendedIndex > wanted),
+                "a restore reaches the chosen point",
+                () -> "it ends at index " + index);
+        var successor = new Successor(scene, member, index, Feature.RESTORE);
+        boolean whole = successor.verify("a restore equals the model", new DirectoryObjectStore(tier), losses);
+        if (!allowIncomplete) {
+            List<String> needed =
+                    successor.neededPacks().stream().map(Pack::name).sorted().toList();
+            List<String> copies = copies(tier, member);
+            check(
+                    needed.isEmpty() || copies.equals(needed),
+                    "a restore leaves exactly the needed packs",
+                    () -> copies + " for " + needed);
+        }
+        return Optional.of(new Restored(successor, tier, folder(member))).filter(_ -> whole);
+    }
+
+    /** The manual lets a restore fail only if records were removed or archived before the later backup. */
+    private boolean mayRefuse(long index) {
+        Set<Long> missing = backups.missingEntries(index);
+        return KnownFault.QUEUE_TRAFFIC_DEFEATS_RESTORE_LOG.isFixed()
+                ? scene.model.allLogs().stream()
+                        .flatMap(log -> log.records.values().stream())
+                        .anyMatch(record -> missing.contains(record.appendedIndex))
+                : !missing.isEmpty();
+    }
+
+    private RaftOptions newMember() throws IOException {
+        return MemberDirectory.options(Successor.nextId(scene), scene.group.newDirectory());
+    }
+
+    private ObjectStoreConfig config(Path tier) {
+        return new ObjectStoreConfig(
+                tier.toString(),
+                scene.group.nodes.getFirst().config.tierStore().orElseThrow().s3(),
+                Optional.empty(),
+                false);
+    }
+
+    private static String folder(RaftOptions member) {
+        return "packs/" + member.groupId();
+    }
+
+    private static List<String> copies(Path tier, RaftOptions member) throws IOException {
+        return new DirectoryObjectStore(tier)
+                .list(folder(member)).stream()
+                        .map(name -> folder(member) + "/" + name)
+                        .sorted()
+                        .toList();
+    }
+
+    // ---- one log
+
+    /** Restores the last state of a log that the backups have. */
+    void restoreLog(String name, boolean onlyDeleted) throws InterruptedException {
+        say("runs restore-log for " + name + (onlyDeleted ? " with --deleted" : ""));
+        try {
+            readLog(name, OptionalLong.empty(), onlyDeleted, ledger::mayBeLost);
+        } catch (IOException e) {
+            say("learns that the log cannot be restored");
+            check(!mustRestore(name, onlyDeleted), "restore-log finds what the backups have", e::getMessage);
+        }
+    }
+
+    void restoreLogAtAnyPoint(RandomGenerator random, String name) throws InterruptedException {
+        long index = anyPoint(random);
+        say("runs restore-log for " + name + " with --to-index " + index);
+        try {
+            readLog(name, OptionalLong.of(index), false, ledger::mayBeLost);
+        } catch (IOException e) {
+            say("learns that the log cannot be restored");
+            check(
+                    scene.model.named(name).noneMatch(log -> log.existsAt(index))
+                            || (!backups.made.containsKey(index) && mayRefuse(index)),
+                    "restore-log finds what the backups have",
+                    e::getMessage);
+        }
+    }
+
+    void readLog(String name, OptionalLong point, boolean onlyDeleted, RestoredRecords.Losses losses)
+            throws IOException, InterruptedException {
+        String rule = "restore-log returns the whole log";
+        backups.location.readLog(name, point, onlyDeleted, scene.group.newDirectory(), (id, state, records) -> {
+            ModelLog log = scene.model.log(id);
+            long index = Math.min(point.orElse(backups.made.lastKey()), log.deletedIndex - 1);
+            records.compare(rule, log, index, losses);
+            new RestoredState(scene, index).compareLog(rule, log, state);
+            log.mark(Feature.RESTORE_LOG);
+        });
+    }
+
+    private boolean mustRestore(String name, boolean onlyDeleted) {
+        long last = backups.made.lastKey();
+        List<ModelLog> logs =
+                scene.model.named(name).filter(log -> log.createdIndex <= last).toList();
+        if (logs.stream().anyMatch(backups.made.get(last).hidden()::contains)) {
+            return onlyDeleted || !logs.getLast().existsAt(last);
+        }
+        // With several logs of one name, the command may ask the operator to choose.
+        if (onlyDeleted || logs.size() != 1) {
+            return false;
+        }
+        ModelLog log = logs.getFirst();
+        return log.existsAt(last)
+                || (backups.made.keySet().stream().anyMatch(log::existsAt) && !mayRefuse(log.deletedIndex));
+    }
+
+    private void say(String predicate) {
+        scene.scheduler.say("The operator " + predicate + ".");
+    }
+}
