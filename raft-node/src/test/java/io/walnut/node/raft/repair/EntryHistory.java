@@ -17,7 +17,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.jspecify.annotations.NullUnmarked;
@@ -167,6 +169,14 @@ final class EntryHistory {
     /** Returns whether an entry up to this index has removed a value from the members' logs. */
     boolean isRemoved(String value, long index) {
         return removedBy.containsKey(value) && removedBy.get(value) <= index;
+    }
+
+    /** Returns the values of a committed entry that were still live at an index. */
+    Stream<String> valuesAt(long entryIndex, long index) {
+        return VALUE.matcher(committed.get((int) entryIndex).bytes)
+                .results()
+                .map(MatchResult::group)
+                .filter(value -> !isRemoved(value, index));
     }
 
     String value(long logId, long offset) {

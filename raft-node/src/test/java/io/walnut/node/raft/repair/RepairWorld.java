@@ -269,7 +269,11 @@ public final class RepairWorld implements World {
 
     private boolean stepJob(SimulatedMember member) throws IOException {
         scheduler.jump(Duration.ofMillis(10)); // so that no job has to wait for its rate limit
+        long repaired = member.maintenance.progress().repairedEntries();
         boolean more = member.stepJob();
+        if (member.maintenance.progress().repairedEntries() > repaired) {
+            checkReducedEntries(member); // before it catches up, or takes a snapshot
+        }
         checkVotes();
         return more;
     }
@@ -304,6 +308,15 @@ public final class RepairWorld implements World {
         member.state.index().eachBatch(0, member.applied() + 1, (log, batch) -> {
             try {
                 StoredFrame.StoredEntry entry = stored(member, batch.lsn());
+                long snapshot = member.snapshot().getIndex();
+                BrokenRule.check(
+                        !EntryTag.isReduced(entry.tag())
+                                || (batch.lsn() <= snapshot
+                                        && raft.history
+                                                .valuesAt(batch.lsn(), snapshot)
+                                                .allMatch(entry.payload()::contains)),
+                        "reduced too far",
+                        () -> member + "'s entry " + batch.lsn() + " lacks a record that its snapshot needs");
                 OffsetRanges gaps = member.state
                         .index()
                         .span(log.id(), 0, 0)
