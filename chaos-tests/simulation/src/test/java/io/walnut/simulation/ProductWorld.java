@@ -13,8 +13,11 @@ import io.walnut.simulation.cluster.SimulatedStore;
 import io.walnut.simulation.kafka.KafkaClients;
 import io.walnut.simulation.model.Coverage;
 import io.walnut.simulation.model.Model;
+import io.walnut.simulation.operator.Archiving;
 import io.walnut.simulation.operator.Backups;
+import io.walnut.simulation.operator.LostPacks;
 import io.walnut.simulation.operator.OlderVolumes;
+import io.walnut.simulation.operator.PackLedger;
 import io.walnut.simulation.operator.Takeovers;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Administration;
@@ -108,6 +111,7 @@ public final class ProductWorld implements World {
         limits.put("tier.uploads", Scene.pick(random, List.of("1", "3")));
         limits.put("tier.max-delay", Scene.pick(random, List.of("1s", "10m")));
         limits.put("tier.delete-delay", Scene.pick(random, List.of("10m", "24h")));
+        limits.put("storage.erase-within", Archiving.eraseWithin(random, limits.get("tier.delete-delay")));
         return limits;
     }
 
@@ -116,9 +120,12 @@ public final class ProductWorld implements World {
         scene = new Scene(group);
         administration = new Administration(scene);
         reading = new Reading(scene);
+        var packs = new PackLedger(scene);
+        var backups = new Backups(scene, packs, this::continueOn);
         activities = List.of(
                 new Mishaps(scene),
-                new Backups(scene, this::continueOn),
+                backups,
+                new LostPacks(scene, packs, backups),
                 new Takeovers(scene, this::continueOn),
                 new OlderVolumes(scene),
                 administration,
@@ -134,7 +141,8 @@ public final class ProductWorld implements World {
                 new Races(scene),
                 new Describing(scene),
                 new BadRequests(scene),
-                new TopicUse(scene));
+                new TopicUse(scene),
+                new Archiving(scene, packs)); // last, because its final check lets days pass
         var weights = new SplittableRandom(weightSeed);
         actions.clear();
         for (Activity activity : activities) {

@@ -26,6 +26,10 @@ public final class ScriptedGroup implements Closeable {
     public final Map<String, String> settings;
     public final Model model;
     public final List<SimulatedNode> nodes = new ArrayList<>();
+
+    /** Runs after the model has judged each entry. */
+    public final List<Runnable> afterCommit = new ArrayList<>();
+
     private final Path directory;
     private final List<Committed> committed = new ArrayList<>();
 
@@ -90,6 +94,7 @@ public final class ScriptedGroup implements Closeable {
         term = Math.max(term, entryTerm);
         committed.add(
                 new Committed(entryTerm, timeMs, command, model.apply(committed.size(), entryTerm, timeMs, command)));
+        afterCommit.forEach(Runnable::run);
     }
 
     public Committed entry(long index) {

@@ -122,7 +122,7 @@ public final class Backups implements Activity {
 
     private List<ModelLog> hiddenLogs(SimulatedNode node) {
         long keptSinceMs = scene.scheduler.millis()
-                + scene.model.clockSlackMs
+                + scene.model.clocks.totalSlack()
                 - node.config.tier().deleteDelay().toMillis();
         return scene.model.allLogs().stream()
                 .filter(log -> log.hidden

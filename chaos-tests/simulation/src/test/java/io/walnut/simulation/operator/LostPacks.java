@@ -114,6 +114,7 @@ public final class LostPacks implements Activity {
         store.failureRate = 0;
         store.alterationRate = 0;
         scene.lossRate = 0;
+        scene.racesPaused = true;
         scene.awaitClients();
         scene.scheduler.jump(Duration.ofSeconds(21)); // other faults end by themselves
         scene.scheduler.runFor(Duration.ofSeconds(3));
@@ -125,6 +126,7 @@ public final class LostPacks implements Activity {
         store.failureRate = failureRate;
         store.alterationRate = alterationRate;
         scene.lossRate = lossRate;
+        scene.racesPaused = false;
     }
 
     private void recoverAt(RandomGenerator random, SimulatedNode leader) throws Exception {
@@ -203,7 +205,7 @@ public final class LostPacks implements Activity {
     private Object read(SimulatedNode node, ModelRecord record) throws ServiceException, InterruptedException {
         var spec =
                 new ReadSpec(record.log.name, record.log.id, record.offset, Consistency.LINEARIZABLE, null, null, true);
-        return operator.callAt(node, (running, call) -> {
+        return operator.callAt(node, scene.reasons(), (running, call) -> {
             var sink = new OneRecord(record.offset, new ArrayList<>());
             try {
                 running.service().reads().read(call, spec, 1, 0, sink);
@@ -242,6 +244,7 @@ public final class LostPacks implements Activity {
                 if (record.isLive()) {
                     operator.say("trims " + log.name + " past offset " + record.offset);
                     operator.call(
+                            scene.reasons().log(log.name),
                             (node, call) -> node.service().logs().trim(call, log.name, log.id, record.offset + 1));
                 }
             }

@@ -150,7 +150,7 @@ public final class PackLedger {
         Long localMs = shortestLocalMs.get(log.id);
         check(
                 packs.headMap(extent.pack()).values().stream().anyMatch(pack -> pack.covers(log.id, newest.offset))
-                        || (localMs != null && hasPassed(newest.appendedMs + localMs)),
+                        || (localMs != null && hasPassed(newest.appendedMs + localMs, newest.appendedIndex)),
                 "a record stays local for keep-local",
                 newest::toString);
     }
@@ -189,7 +189,7 @@ public final class PackLedger {
                                 !needed.contains(pack.id())
                                         && unusedSinceMs(pack).stream()
                                                 .allMatch(ms ->
-                                                        hasPassed(delayBeganMs.getOrDefault(pack.id(), ms) + delayMs)),
+                                                        hasPassed(delayBeganMs.getOrDefault(pack.id(), ms) + delayMs, pack.index())),
                                 "an unused pack stays for tier.delete-delay",
                                 () -> "a node deletes " + pack
                                         + unusedSinceMs(pack)
@@ -197,7 +197,7 @@ public final class PackLedger {
                                                 .orElse(", which a log needs")),
                         () -> store.verifiedUploadMs(name)
                                 .ifPresent(uploadMs -> check(
-                                        hasPassed(Math.min(uploadMs, nextLeaderMs(name)) + delayMs),
+                                        hasPassed(Math.min(uploadMs, nextLeaderMs(name)) + delayMs, -1),
                                         "a pack that was left behind stays for tier.delete-delay",
                                         () -> name)));
     }
@@ -215,8 +215,8 @@ public final class PackLedger {
                 .orElse(Long.MAX_VALUE);
     }
 
-    private boolean hasPassed(long timeMs) {
-        return scene.scheduler.millis() + scene.model.clockSlackMs >= timeMs;
+    private boolean hasPassed(long timeMs, long sinceIndex) {
+        return scene.scheduler.millis() + scene.model.clocks.slackSince(sinceIndex) >= timeMs;
     }
 
     private Command command(long index) {

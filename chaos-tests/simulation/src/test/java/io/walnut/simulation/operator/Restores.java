@@ -33,7 +33,7 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
         long wanted = anyPoint(random);
         long timeMs = scene.group.entry(wanted).timeMs();
         boolean byTime = random.nextInt(4) == 0
-                && scene.model.clockSlackMs == 0
+                && scene.model.clocks.totalSlack() == 0
                 && timeMs < backups.made.lastEntry().getValue().timeMs()
                 && scene.model.allLogs().stream().anyMatch(log -> log.createdIndex <= wanted);
         Path tier = scene.group.newDirectory();

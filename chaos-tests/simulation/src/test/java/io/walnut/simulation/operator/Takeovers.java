@@ -36,7 +36,7 @@ public record Takeovers(Scene scene, Successor.Handover handover) implements Act
                 node.disk.snapshot().map(MemberDisk.Snapshot::index).orElse(0L);
         long last = scene.model.index();
         // The manual demands a lag well below tier.delete-delay.
-        long recentMs = scene.scheduler.millis() + scene.model.clockSlackMs - 10_000;
+        long recentMs = scene.scheduler.millis() + scene.model.clocks.totalSlack() - 10_000;
         for (int lag = random.nextInt(10);
                 lag > 0 && last > snapshotIndex && scene.group.entry(last).timeMs() > recentMs;
                 lag--) {

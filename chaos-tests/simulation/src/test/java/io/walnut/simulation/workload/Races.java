@@ -42,7 +42,7 @@ public final class Races implements Activity {
 
     private void mayHold(ByteBuffer encoded) {
         RandomGenerator random = scene.scheduler.random();
-        if (scene.troubles.heldCommands > 0 || random.nextDouble() >= rate) {
+        if (scene.racesPaused || scene.troubles.heldCommands > 0 || random.nextDouble() >= rate) {
             return;
         }
         try {

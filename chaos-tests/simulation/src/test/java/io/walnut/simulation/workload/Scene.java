@@ -39,6 +39,9 @@ public final class Scene {
     /** The share of the requests that the network delays, or whose answers it loses. */
     public double lossRate;
 
+    /** Whether no rival may disturb the commands of the leader. */
+    public boolean racesPaused;
+
     /** Whether all faults have ended long ago, so that every proper call must succeed. */
     public boolean calm;
 

@@ -46,7 +46,7 @@ public final class Troubles {
                 this::isUnstable);
         all.add(instability);
         add(Duration.ofSeconds(6), () -> scene.group.nodes.stream().anyMatch(node -> node.diskFull), Code.STORAGE_FULL);
-        add(Duration.ofMinutes(1), () -> scene.group.store.failureRate > 0, Code.ARCHIVE_UNAVAILABLE);
+        add(Duration.ofMinutes(1), () -> scene.group.store.failureRate > 0 || scene.group.store.hasDamage(), Code.ARCHIVE_UNAVAILABLE);
         add(Duration.ZERO, () -> scene.model.version() < StateVersion.latest(), Code.REFUSED, Code.UNAVAILABLE);
     }
 
