@@ -24,14 +24,14 @@ final class AbandonedProducers {
     }
 
     /** Takes over the producer that was last abandoned on this log, or creates one if there is none. */
-    synchronized PendingBatches take(String log) {
+    synchronized PendingBatches take(String log, ClientClock clock) {
         for (Iterator<Abandoned> each = abandoned.descendingIterator(); each.hasNext(); ) {
             Abandoned last = each.next();
             if (last.log.equals(log)) {
                 each.remove();
-                return PendingBatches.after(last.producer);
+                return PendingBatches.after(last.producer, clock);
             }
         }
-        return new PendingBatches();
+        return new PendingBatches(clock);
     }
 }

@@ -35,8 +35,8 @@ final class AtomicAppends {
     }
 
     /** A producer, and the stamp of its next batch in each log. */
-    private static final class Stamps {
-        private Producer producer = Producer.create();
+    private final class Stamps {
+        private Producer producer = Producer.create(cluster.clock());
         private final Map<String, ProducerStamp> byLog = new HashMap<>();
 
         ProducerStamp next(String log) {
@@ -55,7 +55,7 @@ final class AtomicAppends {
         }
 
         void nextEpoch() {
-            producer = producer.nextEpoch();
+            producer = producer.nextEpoch(cluster.clock());
             byLog.clear();
         }
     }
@@ -102,7 +102,7 @@ final class AtomicAppends {
 
     List<Appended> append(AppendAllRequest request, Sender sender) {
         Stamps stamps = Objects.requireNonNullElseGet(idle.pollFirst(), Stamps::new);
-        if (stamps.producer.isStale()) {
+        if (stamps.producer.isStale(cluster.clock())) {
             stamps.nextEpoch(); // one of its logs may have forgotten it
         }
         try {

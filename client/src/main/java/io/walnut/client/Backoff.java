@@ -1,7 +1,5 @@
 package io.walnut.client;
 
-import java.util.concurrent.ThreadLocalRandom;
-
 /**
  * Computes the pause before the next attempt. Pauses double up to a maximum, and are random between a half and the whole, so that
  * clients do not all return at once.
@@ -17,8 +15,8 @@ final class Backoff {
      *
      * @param attempt 0 for the pause after the first failure
      */
-    static long millis(int attempt) {
+    static long millis(int attempt, ClientClock clock) {
         long bound = Math.min(MAX_MS, FIRST_MS << Math.min(attempt, 10));
-        return bound / 2 + ThreadLocalRandom.current().nextLong(bound / 2 + 1);
+        return bound / 2 + clock.random().nextLong(bound / 2 + 1);
     }
 }

@@ -7,12 +7,14 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The source of time for a client's deadlines and retries. Code that reads this time must also wait and schedule through this
+ * The source of time and random numbers for a client's appends and retries. Code that reads this time must also wait and schedule through this
  * class, so that tests can substitute a clock that they advance. Each method here only calls the JDK or gRPC. Thread-safe.
  */
 class ClientClock {
@@ -27,6 +29,16 @@ class ClientClock {
 
     long nanoTime() {
         return System.nanoTime();
+    }
+
+    /** Returns the time of day. */
+    long millis() {
+        return System.currentTimeMillis();
+    }
+
+    /** Returns a generator for the calling thread. */
+    RandomGenerator random() {
+        return ThreadLocalRandom.current();
     }
 
     void sleep(long nanos) throws InterruptedException {

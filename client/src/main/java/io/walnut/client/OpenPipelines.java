@@ -35,11 +35,12 @@ final class OpenPipelines {
      * The producer of the next pipeline of single appends. With a new id each time, a client that goes round many logs would fill
      * them with producers. Written only by {@link #tick}. Invariant: no closed pipeline has used this epoch or a later one.
      */
-    private volatile Producer nextShared = Producer.create();
+    private volatile Producer nextShared;
 
     OpenPipelines(ClusterAccess cluster, ScheduledExecutorService timer) {
         this.cluster = cluster;
         this.timer = timer;
+        this.nextShared = Producer.create(cluster.clock());
     }
 
     /** Appends a batch that succeeds or fails by itself. Blocks while there is too much in flight for the log. */
@@ -65,7 +66,7 @@ final class OpenPipelines {
                             name,
                             AppenderOptions.defaults(),
                             AfterFailure.CONTINUE,
-                            new PendingBatches(nextShared.current())));
+                            new PendingBatches(nextShared.current(cluster.clock()), cluster.clock())));
             if (pipeline.submit(batch)) {
                 return;
             }
@@ -75,7 +76,7 @@ final class OpenPipelines {
     }
 
     Appender openAppender(String log, AppenderOptions options, Consumer<Appended> onAcknowledged) {
-        return openAppender(log, options, onAcknowledged, abandoned.take(log));
+        return openAppender(log, options, onAcknowledged, abandoned.take(log, cluster.clock()));
     }
 
     Appender openAppender(
@@ -111,9 +112,9 @@ final class OpenPipelines {
         Producer used = closed.producer();
         if (closed.wasEverUnsettled() || used.epoch() < 0) {
             // Further epochs would make the log forget the one that may still be resolved, or run out.
-            nextShared = Producer.create();
+            nextShared = Producer.create(cluster.clock());
         } else if (used.id() == nextShared.id() && Integer.compareUnsigned(used.epoch(), nextShared.epoch()) >= 0) {
-            nextShared = used.nextEpoch();
+            nextShared = used.nextEpoch(cluster.clock());
         }
     }
 

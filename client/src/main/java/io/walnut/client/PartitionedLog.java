@@ -22,7 +22,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
@@ -54,8 +53,7 @@ public final class PartitionedLog {
     private final String name;
     private final RetryingCaller caller;
     private final TopicCalls calls;
-    private final AtomicInteger turn =
-            new AtomicInteger(ThreadLocalRandom.current().nextInt());
+    private final AtomicInteger turn;
     private volatile @Nullable Cached cached;
 
     PartitionedLog(Walnut walnut, String name) {
@@ -63,6 +61,7 @@ public final class PartitionedLog {
         this.name = LogNames.check(name);
         this.caller = new RetryingCaller(walnut.cluster);
         this.calls = new TopicCalls(walnut.cluster, name, true);
+        this.turn = new AtomicInteger(walnut.cluster.clock().random().nextInt());
     }
 
     /** Returns the number of a key's partition, from 0 to {@code partitions - 1}. */

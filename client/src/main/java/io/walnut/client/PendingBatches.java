@@ -17,12 +17,13 @@ final class PendingBatches {
 
     private final ArrayDeque<PendingBatch> unsent = new ArrayDeque<>();
     private final ArrayDeque<PendingBatch> inFlight = new ArrayDeque<>();
+    private final ClientClock clock;
     private long bytes;
 
     /** Written under the lock, but read without it. */
     private volatile boolean empty = true;
 
-    private long emptySinceNanos = System.nanoTime();
+    private long emptySinceNanos;
 
     /** When the last batch was added. */
     private long addedNanos;
@@ -50,28 +51,28 @@ final class PendingBatches {
     private @Nullable ProducerStamp firstFailed;
 
     /** Creates an empty list for a new producer. */
-    PendingBatches() {
-        this(Producer.create());
+    PendingBatches(ClientClock clock) {
+        this(Producer.create(clock), clock);
     }
 
     /** Creates an empty list for a producer in an epoch that it has not used on this log. */
-    PendingBatches(Producer producer) {
+    PendingBatches(Producer producer, ClientClock clock) {
+        this.clock = clock;
+        this.emptySinceNanos = clock.nanoTime();
         this.producer = producer;
     }
 
     /** Creates an empty list for a producer that has left batches of unknown outcome behind, in its next epoch. */
-    static PendingBatches after(Producer abandoned) {
-        PendingBatches next = new PendingBatches();
-        next.producer = abandoned.nextEpoch();
+    static PendingBatches after(Producer abandoned, ClientClock clock) {
+        PendingBatches next = new PendingBatches(abandoned.nextEpoch(clock), clock);
         next.unsettled = true;
         next.askedLater = true;
         return next;
     }
 
     /** Creates an empty list for a producer that was opened by name and has appended {@code before} records. */
-    static PendingBatches resume(Producer named, long before) {
-        PendingBatches next = new PendingBatches();
-        next.producer = named;
+    static PendingBatches resume(Producer named, long before, ClientClock clock) {
+        PendingBatches next = new PendingBatches(named, clock);
         next.named = true;
         next.resumedAt = before;
         return next;
@@ -122,7 +123,7 @@ final class PendingBatches {
 
     /** Returns how long there has been no batch, or 0 if there is one. */
     long emptyForNanos() {
-        return empty ? System.nanoTime() - emptySinceNanos : 0;
+        return empty ? clock.nanoTime() - emptySinceNanos : 0;
     }
 
     long bytes() {
@@ -141,7 +142,7 @@ final class PendingBatches {
         if (empty
                 && !named
                 && !unsettled
-                && (nextSequence == 0 ? producer.isStale() : nowNanos - addedNanos >= STALE_NANOS)) {
+                && (nextSequence == 0 ? producer.isStale(clock) : nowNanos - addedNanos >= STALE_NANOS)) {
             restartInNewEpoch(); // the log may have forgotten this producer, or others with later epochs
         }
         addedNanos = nowNanos;
@@ -242,7 +243,7 @@ final class PendingBatches {
 
     private void setEmpty() {
         empty = true;
-        emptySinceNanos = System.nanoTime();
+        emptySinceNanos = clock.nanoTime();
     }
 
     /**
@@ -271,7 +272,7 @@ final class PendingBatches {
 
     /** A log remembers only the last epochs of a producer. So one with an unknown outcome is left behind once that is settled. */
     private void nextEpoch() {
-        producer = askedLater && !unsettled ? Producer.create() : producer.nextEpoch();
+        producer = askedLater && !unsettled ? Producer.create(clock) : producer.nextEpoch(clock);
         askedLater = unsettled;
         everUnsettled |= unsettled;
         beganAt = seenEnd;

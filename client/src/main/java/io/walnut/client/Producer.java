@@ -5,7 +5,6 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * The identity under which a log recognises the batches of an appender. Once the log has accepted a batch of one epoch, it
@@ -29,23 +28,23 @@ record Producer(long id, int epoch) {
     static final int STALE_SECONDS = 60;
 
     /** Creates a producer that no log knows. */
-    static Producer create() {
-        long id = ThreadLocalRandom.current().nextLong();
-        return new Producer(id == 0 ? 1 : id, currentEpoch());
+    static Producer create(ClientClock clock) {
+        long id = clock.random().nextLong();
+        return new Producer(id == 0 ? 1 : id, currentEpoch(clock));
     }
 
-    private static int currentEpoch() {
-        return (int) Math.max(1, Math.min(LAST_CURRENT_EPOCH, System.currentTimeMillis() / 1000 - FIRST_SECOND));
+    private static int currentEpoch(ClientClock clock) {
+        return (int) Math.max(1, Math.min(LAST_CURRENT_EPOCH, clock.millis() / 1000 - FIRST_SECOND));
     }
 
     /** Returns this producer in the epoch of the current time, unless its own is higher. */
-    Producer current() {
-        int now = currentEpoch();
+    Producer current(ClientClock clock) {
+        int now = currentEpoch(clock);
         return Integer.compareUnsigned(now, epoch) > 0 ? new Producer(id, now) : this;
     }
 
-    boolean isStale() {
-        return currentEpoch() - Integer.toUnsignedLong(epoch) >= STALE_SECONDS;
+    boolean isStale(ClientClock clock) {
+        return currentEpoch(clock) - Integer.toUnsignedLong(epoch) >= STALE_SECONDS;
     }
 
     /** Returns the id of a producer with a name, which is the same in every run of a program. */
@@ -62,8 +61,8 @@ record Producer(long id, int epoch) {
         }
     }
 
-    Producer nextEpoch() {
-        return new Producer(id, epoch + 1).current();
+    Producer nextEpoch(ClientClock clock) {
+        return new Producer(id, epoch + 1).current(clock);
     }
 
     /** @param beganAt an end offset that the log had before the first batch of this epoch was sent */

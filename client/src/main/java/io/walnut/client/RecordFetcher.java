@@ -435,7 +435,7 @@ final class RecordFetcher {
         retryUntil = null;
         cluster.balancer().avoid(endpoint);
         useUnbalanced(cluster.router().otherThan(endpoint));
-        if (!cluster.newDeadline().sleep(Backoff.millis(damaged))) {
+        if (!cluster.newDeadline().sleep(Backoff.millis(damaged, cluster.clock()))) {
             throw interrupted(failure);
         }
     }

@@ -73,7 +73,7 @@ final class RetrySchedule {
                     WalnutException.Unauthenticated) { // a missing permission is no reason to divert other calls
                 router.failed(endpoint, "", failure);
             }
-            return round == null ? Backoff.millis(pauses++) : 0;
+            return round == null ? Backoff.millis(pauses++, transport.clock()) : 0;
         }
         if (isRedirected(endpoint, failure, leaderAddress) && hops++ < MAX_HOPS) {
             return 0;
@@ -83,7 +83,7 @@ final class RetrySchedule {
                 ? overloaded.retryAfter().toMillis()
                 : 0;
         // Added, so that clients which got the same hint do not all return at once.
-        return askedMillis + Backoff.millis(pauses++);
+        return askedMillis + Backoff.millis(pauses++, transport.clock());
     }
 
     private boolean isRedirected(String endpoint, WalnutException failure, String leaderAddress) {
@@ -110,7 +110,7 @@ final class RetrySchedule {
     /** Returns the pause in milliseconds before the same node is asked again. */
     long pauseMillisBeforeSameNode(String endpoint) {
         transport.failed(endpoint);
-        return Backoff.millis(pauses++);
+        return Backoff.millis(pauses++, transport.clock());
     }
 
     /** Starts again with the shortest pause, after a success. */

@@ -353,7 +353,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
                 log,
                 options,
                 onAcknowledged,
-                PendingBatches.resume(new Producer(id, opened.getEpoch()), opened.getAppended()));
+                PendingBatches.resume(new Producer(id, opened.getEpoch()), opened.getAppended(), cluster.clock()));
     }
 
     /** Opens such an appender without blocking; see {@link #resume(String, String, int, AppenderOptions, Consumer)}. */

@@ -36,7 +36,7 @@ class AppendPipelineTest {
             AppenderOptions.defaults(),
             AfterFailure.CONTINUE,
             new AbandonedProducers(),
-            new PendingBatches());
+            new PendingBatches(ClientClock.SYSTEM));
 
     @BeforeEach
     void create() {

@@ -24,14 +24,14 @@ class PendingBatchesTest {
 
     @Test
     void theFirstBatchHasTheEpochOfTheCurrentTime() {
-        assertThat((long) append(new PendingBatches()).getEpoch()).isGreaterThanOrEqualTo(earliestEpoch);
-        assertThat((long) append(new PendingBatches(new Producer(7, 1))).getEpoch())
+        assertThat((long) append(new PendingBatches(ClientClock.SYSTEM)).getEpoch()).isGreaterThanOrEqualTo(earliestEpoch);
+        assertThat((long) append(new PendingBatches(new Producer(7, 1), ClientClock.SYSTEM)).getEpoch())
                 .isGreaterThanOrEqualTo(earliestEpoch);
     }
 
     @Test
     void aProducerBeginsANewEpochOnlyAfterAPause() {
-        PendingBatches pending = new PendingBatches();
+        PendingBatches pending = new PendingBatches(ClientClock.SYSTEM);
         ProducerStamp first = append(pending);
         nowNanos += Duration.ofSeconds(59).toNanos();
         assertThat(append(pending)).isEqualTo(first.toBuilder().setSequence(1).build());
@@ -44,7 +44,7 @@ class PendingBatchesTest {
 
     @Test
     void aNamedProducerKeepsItsEpoch() {
-        PendingBatches pending = PendingBatches.resume(new Producer(7, 1), 0);
+        PendingBatches pending = PendingBatches.resume(new Producer(7, 1), 0, ClientClock.SYSTEM);
         ProducerStamp first = append(pending);
         nowNanos += Duration.ofDays(2).toNanos();
         assertThat(first.getEpoch()).isOne();
@@ -53,7 +53,7 @@ class PendingBatchesTest {
 
     @Test
     void aBatchInFlightKeepsItsStampHoweverLongItWaits() {
-        PendingBatches pending = new PendingBatches();
+        PendingBatches pending = new PendingBatches(ClientClock.SYSTEM);
         PendingBatch waiting = send(pending);
         ProducerStamp stamp = pending.stamp(waiting);
         nowNanos += Duration.ofDays(2).toNanos();
