@@ -60,7 +60,7 @@ public final class AccessControl implements AutoCloseable {
     private List<String> loggedExpiries = List.of();
     private Instant nextExpiryReminder = Instant.MIN;
 
-    private AccessControl(
+    AccessControl(
             String nodeId,
             List<String> members,
             @Nullable Reloading<Certificates> certificates,

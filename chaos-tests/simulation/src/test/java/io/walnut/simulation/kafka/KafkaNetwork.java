@@ -1,5 +1,7 @@
 package io.walnut.simulation.kafka;
 
+import org.apache.kafka.common.Uuid;
+
 import io.walnut.node.kafka.wire.CloseConnectionException;
 import io.walnut.node.kafka.wire.SocketlessPort;
 import io.walnut.node.service.cluster.LeadershipView;
@@ -105,6 +107,17 @@ final class KafkaNetwork {
             broken = true;
             turn = CompletableFuture.allOf(turn, resumed);
             stalled.add(this);
+        }
+
+        /** The node notices at once, but first ends the requests that it has got. */
+        void close() {
+            broken = true;
+            port.abandon(id);
+            turn = turn.thenRunAsync(() -> port.close(id), server.node().environment::startVirtual);
+        }
+
+        Uuid topicId(long firstLogId) {
+            return port.topicId(firstLogId);
         }
 
         /** The result is empty if the connection fails. */

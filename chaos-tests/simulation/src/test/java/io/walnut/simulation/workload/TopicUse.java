@@ -1,5 +1,15 @@
 package io.walnut.simulation.workload;
 
+import io.walnut.node.service.ServiceException.Code;
+import java.time.Duration;
+import io.walnut.simulation.topic.GrowingMap;
+import java.util.stream.IntStream;
+import io.walnut.simulation.topic.KeyMap;
+import io.walnut.simulation.topic.ModelTopic;
+import io.walnut.node.service.ServiceException;
+import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.node.service.TopicPosition;
+
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.Consistency;
@@ -27,23 +37,27 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
-import jdk.jfr.Event;
 
 /** Appends, gets and reads by the name of the topic, while the other activities put the same keys into any of its partitions. */
 public final class TopicUse implements Activity {
     private final Scene scene;
     private final Model model;
     private final SimulatedClient client;
+    private final KeyMap keys;
+
+    /** Where the last read of each topic has stopped. */
+    private final Map<String, String> positions = new HashMap<>();
 
     public TopicUse(Scene scene) {
         this.scene = scene;
         this.model = scene.model;
         this.client = new SimulatedClient(scene, "The topic's user");
+        this.keys = new KeyMap(scene, Scene.TOPIC);
     }
 
     @Override
     public List<Event> events() {
-        return List.of(client.event(4, this::append), client.event(3, this::get), client.event(2, this::read));
+        return List.of(client.event(4, this::append), client.event(3, this::get), client.event(3, this::read));
     }
 
     /** A batch with an idempotency key is repeated until it gets an answer. */
@@ -80,73 +94,93 @@ public final class TopicUse implements Activity {
     private void get(RandomGenerator random) throws Exception {
         String key = Scene.anyKey(random);
         long index = model.index();
-        long earliestMs = scene.scheduler.millis();
-        Optional<TopicRouter.Found> found = client.callAt(
-                client.anyNode(random),
-                (node, call) -> node.service()
-                        .reads()
-                        .get(
-                                call,
-                                TopicName.of(Scene.TOPIC),
-                                StandardCharsets.UTF_8.encode(key),
-                                Consistency.LINEARIZABLE,
-                                null));
-        if (index != model.index() || model.clockSlackMs > 0) {
+        long beganMs = scene.scheduler.millis();
+        Reply<Optional<KeyMap.Found>> reply = Reply.callAt(client, client.anyNode(random), (node, call) -> node.service()
+                .reads()
+                .get(call, TopicName.of(Scene.TOPIC), StandardCharsets.UTF_8.encode(key), Consistency.LINEARIZABLE, null)
+                .map(KeyMap.Found::of));
+        if (index == model.index()) {
+            keys.judge(key, reply, beganMs);
+        }
+    }
+
+    /** Reads a topic to its end, from its start or from where the last read has stopped, and may then wait for more. */
+    private void read(RandomGenerator random) throws Exception {
+        String name = Scene.pick(random, List.of(Scene.TOPIC, GrowingMap.TOPIC));
+        var topic = new ModelTopic(scene.group, name);
+        String resumed = random.nextBoolean() ? positions.remove(name) : null;
+        Duration wait = Duration.ofMillis(random.nextInt(3) == 0 ? random.nextLong(3000) : 0);
+        Consistency consistency = random.nextInt(4) == 0 && wait.isZero() ? Consistency.COMMITTED : Consistency.LINEARIZABLE;
+        var expected = new ReadCheck(model, consistency == Consistency.LINEARIZABLE ? model.index() : -1);
+        long index = model.index();
+        client.say("reads the topic " + name + (resumed == null ? "" : " from " + resumed));
+        TopicPosition position = resumed == null ? null : TopicPosition.parse(resumed).orElseThrow();
+        Reply<TopicPosition> reply = Reply.callAt(client, client.anyNode(random), (node, call) -> {
+            TopicOperations topics = node.service().topics();
+            LogSeries series = topics.find(call, ServiceOperation.READ, TopicName.of(name), consistency);
+            OffsetSpec spec = position == null ? OffsetSpec.START : new OffsetSpec.Resume(position);
+            List<LogOffset> from = topics.offsets(call, ServiceOperation.READ, series, spec, consistency);
+            for (int number = 0; position != null && number < from.size(); number++) {
+                check(
+                        from.get(number).offset() == (number < position.offsets().size() ? position.offsets().get(number) : 0)
+                                && (number >= position.offsets().size() || from.get(number).log().id() <= position.newestLogId()),
+                        "a reader resumes at its position",
+                        () -> from + " for " + position);
+            }
+            try (TopicScan scan = node.service().reads().scan(call, series, from, null, consistency)) {
+                follow(scan, topic, expected, wait, node);
+                return scan.position();
+            }
+        });
+        if (reply.ok()) {
+            positions.put(name, reply.value().toString());
+        } else if (reply.isFinal() && consistency == Consistency.LINEARIZABLE && index == model.index()) {
+            check(reply.code() == refusalOfRead(topic.partitions(), position), "each error has a reason", reply::toString);
+        }
+    }
+
+    private void follow(TopicScan scan, ModelTopic topic, ReadCheck expected, Duration wait, SimulatedNode.Running node)
+            throws ServiceException {
+        if (!wait.isZero()) {
+            scan.countAsTail();
+        }
+        long endNanos = scene.scheduler.nanoTime() + wait.toNanos();
+        while (scan.await(Duration.ofNanos(endNanos - scene.scheduler.nanoTime()), node::hasCrashed)) {
+            var pages = new Scan(expected, scan.current().offset(), 3);
+            long readableEnd = scan.readableEnd();
+            check(readableEnd > pages.nextOffset && !scan.isAtEnd(), "a reader of a topic waits only at its end", () -> "at " + scan.current());
+            scan.read(3, Long.MAX_VALUE, pages);
+            scan.advance(pages.nextOffset);
+        }
+        if (node.hasCrashed()) {
             return;
         }
-        List<ModelRecord> newest = partitions()
-                .flatMap(log -> log.newest(key, index).stream())
-                .filter(ModelRecord::isLive)
-                .toList();
-        long latestMs =
-                newest.stream().mapToLong(record -> record.appendedMs).max().orElse(0);
-        List<ModelRecord> latest =
-                newest.stream().filter(record -> record.appendedMs == latestMs).toList();
+        // The reader has all that its node has applied, also in partitions that were added meanwhile.
+        long applied = node.member().appliedIndex();
+        List<ModelLog> partitions = topic.partitionsAt(applied);
+        List<Long> offsets = scan.position().offsets();
         check(
-                found.isEmpty()
-                        ? latest.isEmpty()
-                                || latest.stream()
-                                        .anyMatch(record -> record.payload.value() == null
-                                                || record.expiresMs() <= scene.scheduler.millis())
-                        : latest.stream()
-                                .anyMatch(record -> record.log.name.equals(
-                                                found.get().log())
-                                        && record.expiresMs() >= earliestMs
-                                        && WrittenRecord.decode(
-                                                        found.get().record().bytes())
-                                                .equals(List.of(record.payload))),
-                "a get finds the newest record of all partitions",
-                () -> "found " + key + " in " + found.map(TopicRouter.Found::log) + ", expected one of " + latest);
+                offsets.size() == partitions.size()
+                        && scan.isAtEnd()
+                        && (scan.hasEnded()
+                                ? partitions.stream().allMatch(log -> log.sealed)
+                                : scene.scheduler.nanoTime() >= endNanos),
+                "a reader of a topic waits only at its end",
+                () -> "it stops at " + offsets);
+        for (int number = 0; number < offsets.size(); number++) {
+            new ReadCheck(model, Math.max(applied, expected.entitled())).end(partitions.get(number), offsets.get(number));
+        }
     }
 
-    private Stream<ModelLog> partitions() {
-        return Stream.iterate(0, number -> number + 1)
-                .map(number -> model.find(Scene.TOPIC + "/" + number))
-                .takeWhile(Optional::isPresent)
-                .map(Optional::get);
-    }
-
-    private void read(RandomGenerator random) throws Exception {
-        var expected = new ReadCheck(model);
-        client.say("reads the topic");
-        client.callAt(client.anyNode(random), (node, call) -> {
-            TopicOperations topics = node.service().topics();
-            LogSeries series =
-                    topics.find(call, ServiceOperation.READ, TopicName.of(Scene.TOPIC), Consistency.LINEARIZABLE);
-            List<LogOffset> from =
-                    topics.offsets(call, ServiceOperation.READ, series, OffsetSpec.START, Consistency.LINEARIZABLE);
-            Map<Long, Long> reached = new HashMap<>();
-            from.forEach(start -> reached.put(start.log().id(), start.offset()));
-            try (TopicScan scan = node.service().reads().scan(call, series, from, null, Consistency.LINEARIZABLE)) {
-                while (scan.chooseNext()) {
-                    var pages = new Scan(expected, scan.current().offset(), 3);
-                    scan.read(3, Long.MAX_VALUE, pages);
-                    scan.advance(pages.nextOffset);
-                    reached.put(scan.current().log().id(), pages.nextOffset);
-                }
-            }
-            reached.forEach((id, offset) -> expected.end(model.log(id), offset));
-            return null;
-        });
+    /** Returns null if the read must succeed. */
+    private static Code refusalOfRead(List<ModelLog> partitions, TopicPosition position) {
+        int known = position == null ? 0 : position.offsets().size();
+        if (partitions.isEmpty() || partitions.size() < known || partitions.subList(0, known).stream().anyMatch(log -> log.id > position.newestLogId())) {
+            return Code.LOG_NOT_FOUND;
+        }
+        return position != null && IntStream.range(0, partitions.size())
+                        .anyMatch(number -> partitions.get(number).start > (number < known ? position.offsets().get(number) : 0))
+                ? Code.OFFSET_TRIMMED
+                : null;
     }
 }

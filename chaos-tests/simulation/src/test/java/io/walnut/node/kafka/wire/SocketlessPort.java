@@ -1,5 +1,12 @@
 package io.walnut.node.kafka.wire;
 
+import java.util.HashSet;
+import io.walnut.wal.logs.LogInfo;
+import java.util.Optional;
+import java.util.Set;
+import io.walnut.node.kafka.group.ShareApis;
+import org.apache.kafka.common.Uuid;
+
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBufUtil;
 import io.walnut.node.config.NodeConfig;
@@ -31,6 +38,8 @@ import org.jspecify.annotations.NullUnmarked;
 @NullUnmarked
 public final class SocketlessPort {
     private final Apis apis;
+    private final Topics topics;
+    private final Set<String> abandoned = new HashSet<>();
     private final Map<String, ConnectionAttachment> attachments = new HashMap<>();
 
     /** Is never exhausted, because a wait for it would follow the real clock. */
@@ -38,13 +47,30 @@ public final class SocketlessPort {
 
     public SocketlessPort(NodeService service, LeadershipView leadership, NodeConfig config) {
         apis = new Apis(service.catalog()::stateVersion);
+        topics = new Topics(service, config);
         // Only a consumer with a rack needs the brokers.
-        KafkaProtocol.addRecordApis(apis, service, leadership, new Topics(service, config), null);
+        KafkaProtocol.addRecordApis(apis, service, leadership, topics, null);
+        ShareApis.addTo(apis, service, leadership, topics);
     }
 
     /** Returns the id of a new connection. Only the order of the ids is the same in every run. */
     public String accept() {
         return Long.toString(KafkaPort.ACCEPTED_CONNECTIONS.incrementAndGet());
+    }
+
+    /** Returns the id of the topic that begins with a log, as Metadata would. */
+    public Uuid topicId(long firstLogId) {
+        return topics.id(new LogInfo(firstLogId, "", 0, 0, false, 0, 0));
+    }
+
+    /** Lets the running request of a connection see that its client has gone. */
+    public void abandon(String connection) {
+        abandoned.add(connection);
+    }
+
+    /** Ends a connection after its last request. */
+    public void close(String connection) {
+        Optional.ofNullable(attachments.remove(connection)).ifPresent(ConnectionAttachment::close);
     }
 
     /**
@@ -68,7 +94,7 @@ public final class SocketlessPort {
                 false);
         AbstractRequest body = AbstractRequest.parseRequest(sent.apiKey(), sent.version(), sent.serialize()).request;
         boolean mayBlock = !inEventLoop || !apis.isPipelined(sent.apiKey());
-        // Only Fetch uses these, and its response is complete when its handler returns.
+        // Only fetches use these, and their responses are complete when their handlers return.
         try (var buffers = new ResponseBuffers();
                 var reserved = memory.newReservation()) {
             return apis.handle(new KafkaRequest<>(
@@ -77,7 +103,7 @@ public final class SocketlessPort {
                             call,
                             false,
                             mayBlock,
-                            () -> false,
+                            () -> abandoned.contains(connection),
                             attachments.computeIfAbsent(connection, _ -> new ConnectionAttachment()),
                             memory.newReservation(),
                             memory.newReservation(),

@@ -1,0 +1,180 @@
+package io.walnut.simulation.access;
+
+import io.walnut.node.security.AccessControl;
+import io.walnut.simulation.workload.Activity;
+import io.walnut.node.security.Caller;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.wal.logs.command.Command;
+import java.util.HashMap;
+import java.util.List;
+import java.util.function.LongFunction;
+import java.util.stream.LongStream;
+import java.util.Map;
+import io.walnut.simulation.model.Model;
+import io.walnut.node.security.Principal;
+import java.util.random.RandomGenerator;
+import io.walnut.simulation.workload.Reply;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.node.service.ServiceException;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.workload.SoleOwner;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.node.security.StoredPassword;
+import java.util.function.Supplier;
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import io.walnut.simulation.access.Rights.Verdict;
+
+/**
+ * A client with a token and a user with a password, whose rights change during the run. They read all logs, but change only their own,
+ * so that a refusal can be seen to change nothing.
+ */
+public final class LimitedUsers implements Activity {
+    private final Scene scene;
+    private final Model model;
+    private final AccessAdmin admin;
+    private final SimulatedClient client;
+    private final SoleOwner owner;
+    private final ServiceAttempts service;
+    private final KafkaAttempts kafka;
+
+    /** The user stays logged in at each node, as on a connection. */
+    private final Map<AccessControl, Login> logins = new HashMap<>();
+
+    /** @param password the random number of the stored password, which survives a change of it */
+    private record Login(Caller caller, String password) {}
+
+    /** What is known about an attempt once it has reached its node. */
+    private static final class Arrival {
+        long applied = -1;
+        Login login;
+    }
+
+    public LimitedUsers(Scene scene) {
+        this.scene = scene;
+        this.model = scene.model;
+        this.admin = new AccessAdmin(scene);
+        this.client = new SimulatedClient(scene, "A limited user");
+        this.owner = new SoleOwner(scene, client, ServiceAttempts::isOwn);
+        this.service = new ServiceAttempts(scene);
+        this.kafka = new KafkaAttempts(scene);
+    }
+
+    @Override
+    public List<Event> events() {
+        return List.of(client.event(2, this::work), client.event(1, this::work), admin.client.event(2, admin::change));
+    }
+
+    @Override
+    public void afterQuietWeek(RandomGenerator random) {
+        client.start(random, this::work);
+    }
+
+    /** Some of the calls would switch the state to their version, and other activities need time on the older ones. */
+    private void work(RandomGenerator random) throws Exception {
+        if (model.version() < StateVersion.ACCESS_TABLE) {
+            return;
+        }
+        owner.awaitEarlierCalls();
+        if (random.nextInt(4) > 0) {
+            prepareLogs(random);
+        }
+        if (random.nextInt(3) == 0) {
+            admin.client.start(random, admin::change);
+        }
+        for (int left = 8; left > 0; left--) {
+            owner.awaitEarlierCalls();
+            make(random, random.nextInt(7) == 0 ? kafka.any(random) : service.any(random));
+        }
+    }
+
+    private void prepareLogs(RandomGenerator random) throws Exception {
+        Map<Setting, Long> settings = Map.of(Setting.COMPACT_BY_KEY, 1L);
+        boolean replace = model.find(ServiceAttempts.LOG).filter(log -> log.sealed || log.writerEpoch > 0).isPresent();
+        long requestId = random.nextLong();
+        var _ = owner.call((node, call) -> {
+            if (replace) {
+                node.service().logs().delete(call, ServiceAttempts.LOG, Command.ANY_LOG, false);
+            }
+            if (model.find(ServiceAttempts.LOG).isEmpty()) {
+                var _ = node.service().logs().create(call, ServiceAttempts.LOG, settings, true);
+            }
+            if (model.find(ServiceAttempts.TOPIC + "/0").isEmpty()) {
+                node.service().topics().create(call, ServiceAttempts.TOPIC, 2, settings, requestId);
+            }
+            return true;
+        });
+    }
+
+    private void make(RandomGenerator random, Attempt attempt) throws Exception {
+        AccessAdmin.InstalledFile file = admin.file(random);
+        boolean hasPassword = model.accessAt(model.index()).keySet().stream().anyMatch(key -> key.startsWith("user\0"));
+        String user = hasPassword && random.nextBoolean() ? AccessAdmin.WITH_PASSWORD : AccessAdmin.WITH_TOKEN;
+        var arrival = new Arrival();
+        SimulatedClient.Request<Object> request = (node, _) -> {
+            AccessControl control = file.at(node);
+            Caller caller = user.equals(AccessAdmin.WITH_TOKEN)
+                    ? control.identify(Principal.ANYONE, "Bearer " + AccessAdmin.TOKEN)
+                    : logIn(node, control, arrival);
+            arrival.applied = node.member().appliedIndex();
+            return attempt.call().make(node, AccessAdmin.context(node, client, caller));
+        };
+        long began = model.index();
+        client.say("with the name " + user + " " + attempt.predicate());
+        Reply<Object> reply = attempt.kind() == Attempt.Kind.CHANGE
+                ? owner.call(request)
+                : Reply.callAt(client, random.nextBoolean() ? scene.group.leader().orElse(client.anyNode(random)) : client.anyNode(random), request);
+        if (arrival.applied < 0 || !reply.isFinal()) {
+            logins.values().remove(arrival.login);
+            return;
+        }
+        client.say("gets " + (reply.ok() ? "an answer" : reply.code()));
+        boolean caughtUp = reply.ok() && attempt.kind() == Attempt.Kind.LINEARIZABLE_READ;
+        judge(attempt, reply, caughtUp ? began : arrival.applied, arrival.login, index -> new Rights(scene.group, index, user, file.rules()));
+        if (reply.ok() && attempt.shown() != null && began == model.index()) {
+            var rights = new Rights(scene.group, began, user, file.rules());
+            Object expected = attempt.shown().apply(rights);
+            check(
+                    reply.value().equals(expected),
+                    "a listing shows what its caller may see",
+                    () -> "found " + reply.value() + ", expected " + expected + " by " + rights);
+        }
+    }
+
+    private Caller logIn(SimulatedNode.Running node, AccessControl control, Arrival arrival) throws Exception {
+        if (!logins.containsKey(control)) {
+            if (control.passwordsOf(AccessAdmin.WITH_PASSWORD).isEmpty()) {
+                var _ = node.service().access().catchUp();
+            }
+            StoredPassword password = control.passwordsOf(AccessAdmin.WITH_PASSWORD).stream().findFirst()
+                    .orElseThrow(() -> ServiceException.unavailable("the user is unknown"));
+            String stored = node.logs().replica().access().get(password.key());
+            logins.put(control, new Login(control.identifyUser(password), numberOf(stored)));
+        }
+        arrival.login = logins.get(control);
+        return arrival.login.caller;
+    }
+
+    private static String numberOf(String storedPassword) {
+        return storedPassword.substring(0, storedPassword.indexOf(' '));
+    }
+
+    /** The node may have decided by its state at any index from {@code oldest} on. */
+    private void judge(Attempt attempt, Reply<?> reply, long oldest, Login login, LongFunction<Rights> rights) {
+        Supplier<String> details = () -> "the call that " + attempt.predicate() + " has " + reply + " with " + rights.apply(model.index());
+        Supplier<LongStream> indexes = () -> LongStream.iterate(model.index(), index -> index >= oldest, index -> index - 1);
+        if (reply.ok()) {
+            check(indexes.get().anyMatch(index -> attempt.needs().apply(rights.apply(index)) != Verdict.REFUSED), "a call needs its permissions", details);
+            check(login == null || indexes.get().anyMatch(index -> isValid(login, index)), "a deleted user's calls fail", details);
+        } else if (reply.code() == Code.PERMISSION_DENIED || reply.code() == Code.UNAUTHENTICATED) {
+            check(indexes.get().anyMatch(index -> attempt.needs().apply(rights.apply(index)) != Verdict.ALLOWED), "the documented permissions are enough", details);
+        }
+    }
+
+    private boolean isValid(Login login, long index) {
+        return model.accessAt(index).entrySet().stream()
+                .anyMatch(entry -> entry.getKey().startsWith("user\0") && numberOf(entry.getValue()).equals(login.password));
+    }
+}

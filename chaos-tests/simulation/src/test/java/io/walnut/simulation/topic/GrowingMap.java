@@ -1,0 +1,480 @@
+package io.walnut.simulation.topic;
+
+import io.walnut.simulation.workload.Activity;
+import java.util.ArrayList;
+import io.walnut.wal.record.BatchWriter;
+import io.walnut.node.service.ServiceException.Code;
+import java.time.Duration;
+import java.util.HashMap;
+import io.walnut.simulation.model.KnownFault;
+import java.util.List;
+import java.util.Map;
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
+import io.walnut.node.service.NewBatch;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.random.RandomGenerator;
+import io.walnut.simulation.workload.Reply;
+import io.walnut.simulation.workload.Scene;
+import java.util.Set;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.wal.logs.StateVersion;
+import java.util.stream.Stream;
+import io.walnut.node.service.TopicName;
+import org.apache.kafka.common.utils.Utils;
+import io.walnut.simulation.model.WrittenRecord;
+import static io.walnut.node.simulation.BrokenRule.check;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.walnut.simulation.topic.TopicWriter.Append;
+import io.walnut.simulation.topic.TopicWriter.Stored;
+
+/**
+ * A program that uses a compacted topic as a map, through the service layer and through the Java client, while an operator adds
+ * partitions. See docs/develop/partitions.md and docs/develop/keys.md.
+ */
+public final class GrowingMap implements Activity {
+    public static final String TOPIC = "m";
+    private static final List<String> KEYS = List.of("ann", "bob", "eve");
+    private static final int MAX_PARTITIONS = 6;
+
+    private final Scene scene;
+    private final Model model;
+    private final ModelTopic topic;
+    private final KeyMap map;
+    private final SimulatedClient user;
+    private final SimulatedClient operator;
+    private final JavaWriter java;
+    private final List<TopicWriter> writers;
+
+    /** What the last get of each key has returned. */
+    private final Map<String, Optional<KeyMap.Found>> seen = new HashMap<>();
+
+    private final List<FirstAttempt> repeatable = new ArrayList<>();
+    private Fence fence;
+    private long lastEventMs;
+
+    /** An append with an idempotency key. */
+    private static final class FirstAttempt {
+        Append append;
+        ModelLog partitionZero;
+        long beganIndex;
+        long beganMs;
+        long acknowledgedIndex = ModelRecord.NEVER;
+    }
+
+    /** The operator has fenced all these partitions. */
+    private record Fence(long epoch, List<ModelLog> partitions) {}
+
+    public GrowingMap(Scene scene) {
+        this.scene = scene;
+        this.model = scene.model;
+        this.topic = new ModelTopic(scene.group, TOPIC);
+        this.map = new KeyMap(scene, TOPIC);
+        this.user = new SimulatedClient(scene, "The map's user");
+        this.operator = new SimulatedClient(scene, "The map's operator");
+        this.java = new JavaWriter(scene, user, TOPIC);
+        this.writers = List.of(java, new ServiceWriter(model, user, TOPIC));
+    }
+
+    @Override
+    public List<Event> events() {
+        return List.of(user.event(5, this::use), user.event(3, this::use), operator.event(2, this::operate));
+    }
+
+    private void use(RandomGenerator random) throws Exception {
+        if (topic.partitions().isEmpty() && !create(random, user)) {
+            return;
+        }
+        for (int left = 1 + random.nextInt(4); left > 0 && !topic.partitions().isEmpty(); left--) {
+            TopicWriter writer = Scene.pick(random, writers);
+            String key = Scene.pick(random, KEYS);
+            switch (random.nextInt(16)) {
+                case 0, 1, 2, 3, 4 -> write(random, writer, mayAddId(random, writer, Append.of(newRecords(random), epoch())));
+                case 5, 6 -> repeat(random, writer);
+                case 7, 8, 9 -> compareAndSet(random, writer, key);
+                case 10 -> appendAtEnd(random, writer, key);
+                case 11 -> appendInOldEpoch(random, writer, key);
+                case 12 -> putElsewhere(random, key);
+                case 13 -> grow(random, user);
+                default -> {}
+            }
+            if (random.nextBoolean()) {
+                get(random, Scene.pick(random, writers), key);
+            }
+        }
+        if (random.nextInt(8) == 0) {
+            java.close();
+        }
+    }
+
+    private void get(RandomGenerator random, TopicWriter writer, String key) throws InterruptedException {
+        long index = model.index();
+        long beganMs = scene.scheduler.millis();
+        Reply<Optional<KeyMap.Found>> reply = writer.get(random, key);
+        check(!scene.calm || reply.isFinal(), "old clients work after a quiet week", reply::toString);
+        if (index == model.index()) {
+            map.judge(key, reply, beganMs);
+        }
+        if (reply.ok()) {
+            user.say("gets " + reply.value().map(Object::toString).orElse("nothing") + " for " + key);
+            seen.put(key, reply.value());
+        }
+    }
+
+    // ---- Appends
+
+    private List<WrittenRecord> newRecords(RandomGenerator random) {
+        return Stream.generate(() -> switch (random.nextInt(10)) {
+                    case 0, 1, 2 -> record(Scene.pick(random, KEYS), null, BatchWriter.FOR_EVER);
+                    case 3 -> put(null);
+                    case 4 -> record(Scene.pick(random, KEYS), scene.newValue(), Scene.anyDuration(random).toMillis());
+                    default -> put(Scene.pick(random, KEYS));
+                })
+                .limit(random.nextBoolean() ? 1 : 2 + random.nextInt(2))
+                .toList();
+    }
+
+    private WrittenRecord put(String key) {
+        return record(key, scene.newValue(), BatchWriter.FOR_EVER);
+    }
+
+    private WrittenRecord record(String key, String value, long timeToLiveMs) {
+        lastEventMs = Math.max(lastEventMs + 1, scene.scheduler.millis());
+        return new WrittenRecord(key, value, lastEventMs, timeToLiveMs);
+    }
+
+    private long epoch() {
+        return topic.partitions().stream().mapToLong(log -> log.writerEpoch).max().orElse(0);
+    }
+
+    private Append mayAddId(RandomGenerator random, TopicWriter writer, Append append) {
+        return random.nextInt(3) > 0 ? append : append.withId(scene.newValue(), !writer.equals(java) && random.nextInt(3) == 0);
+    }
+
+    /** Makes a new append. The reply is empty if it says nothing about the conditions. */
+    private Optional<Reply<List<Stored>>> write(RandomGenerator random, TopicWriter writer, Append append) throws InterruptedException {
+        var first = new FirstAttempt();
+        first.append = append;
+        first.partitionZero = topic.partitions().getFirst();
+        first.beganIndex = model.index();
+        first.beganMs = scene.scheduler.millis();
+        if (append.id() != null) {
+            repeatable.add(first);
+        }
+        append.records().stream()
+                .filter(record -> record.value() != null)
+                .forEach(record -> model.promises.whenAppended(record, copy -> requireFirstCopy(first, copy)));
+        long knownIndex = writer.knowsIndex();
+        var write = new KeyMap.Write(model.index());
+        boolean knowsOnlyOne = writer.equals(java) && topic.sizesSince(knownIndex).contains(1);
+        write.partial = knowsOnlyOne || !writer.isAtomic(append);
+        map.sending(append.records(), write);
+
+        Optional<Reply<List<Stored>>> judged = send(random, writer, append);
+        judged.ifPresent(reply -> {
+            if (reply.ok()) {
+                first.acknowledgedIndex = model.index();
+                write.partial = knowsOnlyOne;
+                requireStored(append, reply.value());
+                requireRouted(append, topic.sizesSince(knownIndex));
+                append.records().stream().filter(record -> record.value() == null).forEach(map::requireDeleted);
+            } else if (!reply.inDoubt()) {
+                repeatable.remove(first);
+                model.promises.refused(append.records().stream().filter(record -> record.value() != null).toList());
+            }
+            check(
+                    reply.ok()
+                            || reply.inDoubt()
+                            || append.conditionKey() != null
+                            || append.endsAt().isPresent()
+                            || reply.code() == Code.FENCED,
+                    "each error has a reason",
+                    reply::toString);
+        });
+        return judged.filter(reply -> !reply.inDoubt());
+    }
+
+    /** The reply is empty after an error that faults cause, if the topic was deleted, and if a newer epoch has come meanwhile. */
+    private Optional<Reply<List<Stored>>> send(RandomGenerator random, TopicWriter writer, Append append) throws InterruptedException {
+        long knownIndex = writer.knowsIndex();
+        long epoch = epoch();
+        user.say("appends " + append + " through " + writer);
+        Reply<List<Stored>> reply = writer.append(random, append);
+        user.say("gets " + (reply.ok() ? reply.value() : reply.code()));
+        check(!scene.calm || reply.isFinal(), "old clients work after a quiet week", reply::toString);
+        boolean sameTopic = topic.partitionsAt(knownIndex).stream().findFirst().filter(ModelLog::exists).isPresent();
+        if (!reply.isFinal() || !sameTopic || (reply.code() == Code.FENCED && epoch() > epoch)) {
+            return Optional.empty();
+        }
+        check(reply.code() != Code.FENCED || append.epoch() < epoch, "each error has a reason", reply::toString);
+        return Optional.of(reply);
+    }
+
+    private List<ModelRecord> copies(WrittenRecord payload) {
+        return topic.partitions().stream()
+                .flatMap(log -> log.records.values().stream())
+                .filter(record -> record.payload.equals(payload))
+                .toList();
+    }
+
+    private void requireStored(Append append, List<Stored> parts) {
+        for (WrittenRecord payload : append.records()) {
+            check(
+                    copies(payload).stream().anyMatch(copy -> parts.stream().anyMatch(part -> part.holds(copy))),
+                    "an acknowledged record is at its offset",
+                    () -> payload + " is not in " + parts);
+        }
+    }
+
+    private void requireRouted(Append append, Set<Integer> sizes) {
+        for (WrittenRecord payload : append.records()) {
+            check(
+                    payload.key() == null
+                            || payload.key().equals(append.conditionKey())
+                            || copies(payload).stream()
+                                    .anyMatch(copy -> sizes.stream().anyMatch(size -> size > 0 && copy.log.name.equals(home(payload.key(), size)))),
+                    "a key goes where Kafka's producer puts it",
+                    () -> copies(payload) + " with one of the sizes " + sizes);
+        }
+    }
+
+    private String home(String key, int size) {
+        return topic.partition(Utils.toPositive(Utils.murmur2(key.getBytes(UTF_8))) % size);
+    }
+
+    /** As librdkafka does, with its other partitioner. */
+    private void putElsewhere(RandomGenerator random, String key) throws InterruptedException {
+        ModelLog log = Scene.pick(random, topic.partitions());
+        WrittenRecord record = put(key);
+        NewBatch batch = NewBatch.of(log.name, WrittenRecord.encode(List.of(record)), 1, "").withConditions(OptionalLong.empty(), epoch());
+        user.say("appends " + record + " to " + log.name);
+        var _ = Reply.call(user, 1, (node, call) -> node.service().appends().append(call, batch).get());
+    }
+
+    // ---- Idempotency keys
+
+    private boolean isInWindow(FirstAttempt first) {
+        return first.partitionZero.exists()
+                && scene.scheduler.millis() + model.clockSlackMs < first.beganMs + Duration.ofDays(1).toMillis();
+    }
+
+    private void requireFirstCopy(FirstAttempt first, ModelRecord copy) {
+        List<ModelRecord> earlier = copies(copy.payload);
+        check(
+                earlier.isEmpty() || (first.append.id() != null && (!isInWindow(first) || mayMissRepeat(first))),
+                "a record is stored once",
+                () -> copy + " repeats " + earlier);
+    }
+
+    /** Each partition keeps its own idempotency keys, so the leader has to guess where the first attempt went. */
+    private boolean mayMissRepeat(FirstAttempt first) {
+        String key = first.append.conditionKey();
+        return !KnownFault.IDEMPOTENCY_KEYS_ARE_PER_PARTITION.isFixed()
+                && (topic.grewBetween(first.beganIndex, first.acknowledgedIndex)
+                        || (topic.grewBetween(first.beganIndex, model.index()) && topic.grewTwiceAtOneTime())
+                        || (key != null && isSpread(key)));
+    }
+
+    private boolean isSpread(String key) {
+        return map.lastOfEachPartition(key, model.index()).size() > 1;
+    }
+
+    private void repeat(RandomGenerator random, TopicWriter chosen) throws InterruptedException {
+        repeatable.removeIf(first -> !isInWindow(first));
+        if (repeatable.isEmpty()) {
+            return;
+        }
+        FirstAttempt first = Scene.pick(random, repeatable);
+        TopicWriter writer = first.append.anyRecords() ? writers.getLast() : chosen;
+        boolean acknowledged = first.acknowledgedIndex != ModelRecord.NEVER;
+        boolean same = !acknowledged || random.nextInt(3) > 0;
+        List<WrittenRecord> records =
+                same ? first.append.records() : first.append.records().stream().map(record -> put(record.key())).toList();
+        long before = countCopies(records);
+        Reply<List<Stored>> reply = send(random, writer, first.append.with(records, epoch())).orElse(null);
+        if (reply == null || !acknowledged || !isInWindow(first) || mayMissRepeat(first)) {
+            return;
+        }
+        if (!same && !KnownFault.IDEMPOTENCY_KEYS_ARE_PER_PARTITION.isFixed() && !first.append.anyRecords()
+                && topic.grewBetween(first.beganIndex, model.index())) {
+            return;
+        }
+        check(
+                countCopies(records) == before
+                        && (same || first.append.anyRecords()
+                                ? reply.ok() && reply.value().stream().allMatch(Stored::duplicate)
+                                : reply.code() == Code.IDEMPOTENCY_CONFLICT),
+                "a topic's idempotency keys are one set",
+                () -> reply + " for " + (same ? "the same" : "other") + " records than " + first.append);
+        if (same) {
+            requireStored(first.append, reply.value());
+        }
+    }
+
+    private long countCopies(List<WrittenRecord> records) {
+        return records.stream().mapToLong(record -> copies(record).size()).sum();
+    }
+
+    // ---- Conditions
+
+    /** Half of the time, the condition comes from an earlier get, and may be outdated. */
+    private void compareAndSet(RandomGenerator random, TopicWriter writer, String key) throws InterruptedException {
+        if (random.nextBoolean()) {
+            get(random, writer, key);
+        }
+        if (topic.partitions().isEmpty()) {
+            return;
+        }
+        KeyMap.Found expected = seen.getOrDefault(key, Optional.empty()).orElse(null);
+        List<WrittenRecord> records = random.nextInt(4) == 0 ? List.of(put(Scene.pick(random, KEYS)), put(key)) : List.of(put(key));
+        Append append = mayAddId(random, writer, Append.of(records, epoch()).ifKeyAt(key, expected == null ? -1 : expected.offset()));
+        long index = model.index();
+        long beganMs = scene.scheduler.millis();
+        List<ModelRecord> before = map.counting(key);
+        boolean spread = isSpread(key);
+        boolean tied = map.hasTie(key);
+        boolean wasPresent = before.stream().anyMatch(record -> map.mayBePresent(record, beganMs));
+        Reply<List<Stored>> reply = write(random, writer, append).orElse(null);
+        ModelRecord last = before.isEmpty() ? null : before.getFirst();
+        if (reply == null || tied || before.size() > 1 || changedSince(index, key, records) || (wasPresent && last.payload.expires() && map.mayBeAbsent(last))) {
+            return;
+        }
+        boolean holds = expected == null ? !wasPresent : wasPresent && KeyMap.isAt(last, expected);
+        boolean sameOffset = expected != null && wasPresent && last.offset == expected.offset();
+        boolean guesses = !KnownFault.CONDITIONS_KNOW_ONLY_OFFSETS.isFixed();
+        check(
+                holds
+                        ? reply.ok() || (reply.code() == Code.REFUSED && spread && guesses)
+                        : reply.code() == Code.KEY_MISMATCH
+                                || (reply.code() == Code.REFUSED && spread)
+                                || (reply.ok() && sameOffset && guesses && !hasRecordsOf(key, expected.log(), last)),
+                "a condition on a key holds for the topic",
+                () -> reply + " for " + expected + " at " + last);
+    }
+
+    /** Returns whether the partition from which a get once answered still shows that the key has been there. */
+    private boolean hasRecordsOf(String key, String partition, ModelRecord last) {
+        return !partition.equals(last.log.name)
+                && model.find(partition).stream()
+                        .flatMap(ModelLog::live)
+                        .anyMatch(record -> key.equals(record.payload.key()) && record.offset >= last.offset && record.appendedIndex <= last.appendedIndex);
+    }
+
+    /** Returns whether a record of a key, other than the given ones, has been appended or removed after an index. */
+    private boolean changedSince(long index, String key, List<WrittenRecord> own) {
+        return topic.partitions().stream()
+                .flatMap(log -> log.records.values().stream())
+                .filter(record -> key.equals(record.payload.key()) && !own.contains(record.payload))
+                .anyMatch(record -> record.appendedIndex > index || (!record.isLive() && record.removedIndex > index));
+    }
+
+    private void appendAtEnd(RandomGenerator random, TopicWriter writer, String key) throws InterruptedException {
+        long knownIndex = writer.knowsIndex();
+        int size = topic.partitions().size();
+        ModelLog log = model.find(home(key, size)).orElseThrow();
+        long end = log.end;
+        long expected = end + (random.nextInt(3) == 0 ? 1 : 0);
+        String second = random.nextInt(3) == 0 ? Scene.pick(random, KEYS) : key;
+        List<WrittenRecord> records = key.equals(second) ? List.of(put(key)) : List.of(put(key), put(second));
+        write(random, writer, Append.of(records, epoch()).ifEndsAt(expected))
+                .filter(reply -> topic.sizesSince(knownIndex).size() == 1 && log.end == end + (reply.ok() ? records.size() : 0))
+                .ifPresent(reply -> check(
+                        reply.code() == (!home(second, size).equals(log.name) ? Code.INVALID_ARGUMENT : expected == end ? null : Code.OFFSET_MISMATCH),
+                        "an expected offset applies to the partition of the key",
+                        () -> reply + " while " + log.name + " ends at " + end));
+    }
+
+    private void appendInOldEpoch(RandomGenerator random, TopicWriter writer, String key) throws InterruptedException {
+        Fence known = fence;
+        if (known != null && known.partitions.getFirst().exists()) {
+            WrittenRecord record = put(key);
+            model.promises.whenAppended(record, copy -> check(
+                    !known.partitions.getFirst().exists()
+                            || (!KnownFault.NEW_PARTITION_IS_NOT_FENCED.isFixed() && !known.partitions.contains(copy.log)),
+                    "a fenced writer stays out of the topic",
+                    copy::toString));
+            write(random, writer, Append.of(List.of(record), known.epoch - 1));
+        }
+    }
+
+    // ---- The operator
+
+    private void operate(RandomGenerator random) throws Exception {
+        List<ModelLog> partitions = topic.partitions();
+        if (partitions.isEmpty()) {
+            return;
+        }
+        switch (random.nextInt(10)) {
+            case 0 -> {
+                operator.say("deletes the topic " + TOPIC);
+                var _ = Reply.call(operator, 1, (node, call) -> {
+                    node.service().topics().deletePartitions(call, TOPIC, partitions.getFirst().id);
+                    return true;
+                });
+            }
+            case 1, 2 -> fence(partitions, epoch() + 1);
+            case 3, 4, 5 -> grow(random, operator);
+            default -> {
+                operator.say("compacts the topic " + TOPIC);
+                for (ModelLog log : partitions) {
+                    var _ = Reply.call(operator, 1, (node, call) -> node.service().logs().compact(call, log.name, log.id));
+                }
+            }
+        }
+    }
+
+    /** A topic would switch the state to its version, and other activities need time on the older ones. */
+    private boolean create(RandomGenerator random, SimulatedClient client) throws InterruptedException {
+        if (model.version() < StateVersion.SERIES) {
+            return false;
+        }
+        int size = 1 + random.nextInt(3);
+        var settings = Map.of(Setting.COMPACT_BY_KEY, 1L, Setting.KEEP_DELETES_MS, Scene.pick(random, List.of(1L, 2000L, 0L)));
+        long requestId = random.nextLong();
+        client.say("creates the topic " + TOPIC + " with " + size + " partitions");
+        return Reply.call(client, 2, (node, call) -> {
+                    node.service().topics().create(call, TOPIC, size, settings, requestId);
+                    return true;
+                })
+                .ok();
+    }
+
+    private void grow(RandomGenerator random, SimulatedClient client) throws InterruptedException {
+        int size = topic.partitions().size() + 1 + random.nextInt(4) / 3;
+        if (size <= MAX_PARTITIONS) {
+            client.say("grows the topic " + TOPIC + " to " + size + " partitions");
+            var _ = Reply.call(client, 2, (node, call) -> {
+                node.service().topics().grow(call, TopicName.of(TOPIC), size);
+                return true;
+            });
+        }
+    }
+
+    private void fence(List<ModelLog> partitions, long epoch) throws InterruptedException {
+        operator.say("fences each partition of " + TOPIC + " with epoch " + epoch);
+        for (ModelLog log : partitions) {
+            if (!Reply.call(operator, 2, (node, call) -> node.service().logs().fence(call, log.name, log.id, epoch)).ok()) {
+                return;
+            }
+        }
+        fence = new Fence(epoch, partitions);
+    }
+
+    /** By now, compactions have removed the deletes, and with them all that hid an older value. */
+    @Override
+    public void afterQuietWeek(RandomGenerator random) {
+        user.start(random, own -> {
+            if (!topic.partitions().isEmpty()) {
+                for (String key : KEYS) {
+                    get(own, Scene.pick(own, writers), key);
+                }
+                write(own, java, Append.of(newRecords(own), epoch()));
+            }
+            java.close();
+        });
+    }
+}

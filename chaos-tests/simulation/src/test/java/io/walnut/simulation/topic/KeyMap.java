@@ -1,0 +1,164 @@
+package io.walnut.simulation.topic;
+
+import io.walnut.node.service.ServiceException.Code;
+import java.util.HashMap;
+import io.walnut.simulation.model.KnownFault;
+import java.util.List;
+import java.util.Map;
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
+import java.util.Optional;
+import io.walnut.simulation.workload.Reply;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.node.service.TopicRouter;
+import io.walnut.simulation.model.WrittenRecord;
+import static io.walnut.node.simulation.BrokenRule.check;
+
+/**
+ * Through its name, a topic's keys are one map: the last write of a key counts, in whichever partition it is, and also after a compaction
+ * has removed it. See "Keys" in docs/develop/partitions.md.
+ */
+public final class KeyMap {
+    private final Scene scene;
+    private final Model model;
+    private final ModelTopic topic;
+
+    /** The records that were written by the topic's name. Each has an event time of its own, so that deletes can be told apart. */
+    private final Map<WrittenRecord, Write> writes = new HashMap<>();
+
+    /** The answer to a get. */
+    public record Found(String log, long offset, WrittenRecord record) {
+        public static Found of(TopicRouter.Found found) {
+            return new Found(found.log(), found.record().baseOffset(), WrittenRecord.decode(found.record().bytes()).getFirst());
+        }
+    }
+
+    /** A call that writes by the topic's name. */
+    static final class Write {
+        final long beganIndex;
+
+        /** Whether a delete may have missed partitions, because its client stopped between two steps, or knew only one partition. */
+        boolean partial;
+
+        Write(long beganIndex) {
+            this.beganIndex = beganIndex;
+        }
+    }
+
+    public KeyMap(Scene scene, String name) {
+        this.scene = scene;
+        this.model = scene.model;
+        this.topic = new ModelTopic(scene.group, name);
+    }
+
+    void sending(List<WrittenRecord> records, Write write) {
+        records.forEach(record -> writes.putIfAbsent(record, write));
+    }
+
+    /** Judges a linearizable get that began at a time. No entry may have been committed since. */
+    public void judge(String key, Reply<Optional<Found>> reply, long beganMs) {
+        List<ModelRecord> lasts = lastOfEachPartition(key, model.index());
+        if (!reply.isFinal()) {
+            return;
+        }
+        List<ModelLog> partitions = topic.partitions();
+        Code error = partitions.isEmpty()
+                ? Code.LOG_NOT_FOUND
+                : partitions.stream().allMatch(ModelLog::isCompacted) ? null : Code.INVALID_ARGUMENT;
+        if (error != null || !reply.ok()) {
+            check(
+                    reply.code() == error || (reply.code() == Code.REFUSED && hasTie(lasts)),
+                    "each error has a reason",
+                    () -> "a get of " + key + " in " + lasts + " has " + reply + ", expected " + error);
+            return;
+        }
+        List<ModelRecord> counting = counting(key);
+        Found found = reply.value().orElse(null);
+        check(
+                found == null
+                        ? counting.isEmpty() || counting.stream().anyMatch(this::mayBeAbsent)
+                        : counting.stream().anyMatch(record -> isAt(record, found) && mayBePresent(record, beganMs)),
+                "a topic's keys are one map",
+                () -> "found " + reply.value() + " for " + key + ", whose last records are " + lasts);
+    }
+
+    static boolean isAt(ModelRecord record, Found found) {
+        return record.log.name.equals(found.log) && record.offset == found.offset && record.payload.equals(found.record);
+    }
+
+    boolean mayBeAbsent(ModelRecord record) {
+        return !record.isLive() || record.payload.value() == null || record.expiresMs() - model.clockSlackMs <= scene.scheduler.millis();
+    }
+
+    boolean mayBePresent(ModelRecord record, long sinceMs) {
+        return record.isLive() && record.payload.value() != null && record.expiresMs() >= sinceMs - model.clockSlackMs;
+    }
+
+    /** Includes removed records. */
+    List<ModelRecord> lastOfEachPartition(String key, long index) {
+        return topic.partitions().stream().flatMap(log -> log.newest(key, index).stream()).toList();
+    }
+
+    /** Returns the last write of a key, and the earlier ones that an exception lets count instead. */
+    List<ModelRecord> counting(String key) {
+        List<ModelRecord> lasts = lastOfEachPartition(key, model.index());
+        return lasts.stream()
+                .filter(record -> lasts.stream().noneMatch(other -> isAfter(other, record) && hides(other, record)))
+                .toList();
+    }
+
+    /** Within one entry, only the records of one call have an order. */
+    private boolean isAfter(ModelRecord one, ModelRecord other) {
+        if (one.appendedIndex != other.appendedIndex) {
+            return one.appendedIndex > other.appendedIndex;
+        }
+        Write write = writes.get(one.payload);
+        return write != null && write.equals(writes.get(other.payload)) && one.payload.eventMs() > other.payload.eventMs();
+    }
+
+    private boolean hides(ModelRecord newer, ModelRecord older) {
+        if (newer.isLive()) {
+            return !areTied(older, newer);
+        }
+        if (newer.removal != ModelRecord.Removal.COMPACTED) {
+            return false; // trims and retention act on each partition
+        }
+        if (newer.payload.value() != null) {
+            return KnownFault.OLD_VALUE_RETURNS_AFTER_EXPIRY.isFixed();
+        }
+        Write delete = writes.get(newer.payload);
+        return delete != null && mustReach(delete, older); // other deletes have named their partition
+    }
+
+    private static boolean mustReach(Write delete, ModelRecord value) {
+        return KnownFault.DELETE_MISSES_A_PARTITION.isFixed() || (!delete.partial && value.visibleIndex <= delete.beganIndex);
+    }
+
+    private boolean hasTie(List<ModelRecord> lasts) {
+        List<ModelRecord> live = lasts.stream().filter(ModelRecord::isLive).toList();
+        return live.stream()
+                .anyMatch(newer -> live.stream()
+                        .anyMatch(older -> !older.equals(newer) && older.appendedIndex <= newer.appendedIndex && areTied(older, newer)));
+    }
+
+    boolean hasTie(String key) {
+        return hasTie(lastOfEachPartition(key, model.index()));
+    }
+
+    private boolean areTied(ModelRecord older, ModelRecord newer) {
+        return !KnownFault.KEYS_ARE_ORDERED_BY_TIME.isFixed()
+                && (older.appendedMs >= newer.appendedMs || topic.wasRewoundAfter(older.appendedIndex));
+    }
+
+    /** Judges an acknowledged delete at once, without waiting for the compaction that would let a value return. */
+    void requireDeleted(WrittenRecord delete) {
+        Write write = writes.get(delete);
+        for (ModelRecord last : lastOfEachPartition(delete.key(), model.index())) {
+            check(
+                    last.visibleIndex > write.beganIndex || mayBeAbsent(last) || !mustReach(write, last),
+                    "a delete reaches each partition that has a value",
+                    last::toString);
+        }
+    }
+}

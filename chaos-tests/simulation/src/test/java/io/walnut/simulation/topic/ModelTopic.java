@@ -1,0 +1,104 @@
+package io.walnut.simulation.topic;
+
+import java.nio.ByteBuffer;
+import java.util.stream.Collectors;
+import io.walnut.wal.logs.command.Command;
+import java.util.List;
+import java.util.stream.LongStream;
+import io.walnut.wal.logs.MalformedException;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
+import java.util.Optional;
+import io.walnut.simulation.cluster.ScriptedGroup;
+import java.util.Set;
+import java.util.stream.Stream;
+import java.util.TreeSet;
+
+/** What a name stands for in the model. See "Names" in docs/develop/partitions.md. */
+public record ModelTopic(ScriptedGroup group, String name) {
+    /** Returns the topic of which a log is a partition after the entry with an index. */
+    public static Optional<String> of(ScriptedGroup group, String log, long index) {
+        return Optional.of(log.replaceFirst("/\\d+$", ""))
+                .filter(topic -> group.model.named(topic).noneMatch(other -> other.existsAt(index)))
+                .filter(topic -> new ModelTopic(group, topic).partitionsAt(index).stream().anyMatch(each -> each.name.equals(log)));
+    }
+
+    public String partition(int number) {
+        return name + "/" + number;
+    }
+
+    /** Returns the numbered logs up to the first gap, after the entry with an index. */
+    public List<ModelLog> partitionsAt(long index) {
+        return Stream.iterate(0, number -> number + 1)
+                .map(number -> group.model.named(partition(number)).filter(log -> log.existsAt(index)).findAny())
+                .takeWhile(Optional::isPresent)
+                .map(Optional::get)
+                .toList();
+    }
+
+    public List<ModelLog> partitions() {
+        return partitionsAt(group.model.index());
+    }
+
+    /** Returns the log of this name, or else the partitions. */
+    public List<ModelLog> logs() {
+        return group.model.find(name).map(List::of).orElseGet(this::partitions);
+    }
+
+    /** Returns each number of partitions that the topic has had since an index. */
+    Set<Integer> sizesSince(long index) {
+        return Stream.concat(Stream.of(index), group.model.allLogs().stream().map(log -> log.createdIndex).filter(created -> created > index))
+                .map(each -> partitionsAt(each).size())
+                .collect(Collectors.toCollection(TreeSet::new));
+    }
+
+    /** Returns whether a partition was added after one index, and not after another. */
+    boolean grewBetween(long after, long upTo) {
+        return partitions().stream().anyMatch(log -> log.createdIndex > after && log.createdIndex <= upTo);
+    }
+
+    /** Returns whether the partitions were created as a topic, and not one by one. */
+    boolean isDeclared() {
+        return !partitions().isEmpty() && command(partitions().getFirst().createdIndex) instanceof Command.CreateSeries;
+    }
+
+    /** Returns whether the leader has set the cluster's time back after an index. */
+    boolean wasRewoundAfter(long index) {
+        return LongStream.rangeClosed(index + 1, group.commitIndex()).anyMatch(each -> command(each) instanceof Command.Rewind);
+    }
+
+    /** Returns whether two additions of partitions have the same timestamp. */
+    boolean grewTwiceAtOneTime() {
+        List<Long> times = partitions().stream()
+                .map(log -> log.createdIndex)
+                .distinct()
+                .map(index -> switch (command(index)) {
+                    case Command.CreateSeries create -> create.timestampMs();
+                    case Command.GrowSeries grow -> grow.timestampMs();
+                    default -> -index;
+                })
+                .toList();
+        return Set.copyOf(times).size() < times.size();
+    }
+
+    /** Returns null for the first entry of a term. */
+    private Command command(long index) {
+        ByteBuffer encoded = group.entry(index).command();
+        try {
+            return encoded == null ? null : Command.decode(encoded.duplicate());
+        } catch (MalformedException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    /** Returns the offset of the last readable records of a log, or its start. */
+    static long offsetOfLast(ModelLog log, long count) {
+        long stable = log.stableOffset();
+        List<ModelRecord> readable = log.live().filter(record -> record.offset < stable).toList();
+        return count == 0 ? stable : count > readable.size() ? log.start : readable.get(readable.size() - (int) count).offset;
+    }
+
+    static long recordsFrom(ModelLog log, long offset) {
+        return log.live().filter(record -> record.offset >= offset).count();
+    }
+}

@@ -1,0 +1,50 @@
+package io.walnut.simulation.topic;
+
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.NodeService;
+import java.util.Optional;
+import io.walnut.simulation.workload.Reply;
+import io.walnut.node.service.ServiceException;
+import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.simulation.workload.SoleOwner;
+import static io.walnut.node.simulation.BrokenRule.check;
+
+/** Makes calls whose answer is known beforehand. */
+record PredictedCalls(SimulatedClient client, SoleOwner owner) {
+    interface Change {
+        void make(NodeService service, CallContext call) throws ServiceException;
+    }
+
+    interface Query<T> {
+        T ask(NodeService service, CallContext call) throws ServiceException;
+    }
+
+    /**
+     * Returns whether the call has succeeded.
+     *
+     * @param refusal null if the call must succeed, unless a fault prevents that
+     */
+    boolean expect(Code refusal, String predicate, Change change) throws InterruptedException {
+        client.say(predicate);
+        return expect(refusal, (service, call) -> {
+                    change.make(service, call);
+                    return true;
+                })
+                .isPresent();
+    }
+
+    <T> Optional<T> expect(Code refusal, Query<T> query) throws InterruptedException {
+        String before = owner.state();
+        Reply<T> reply = owner.call((node, call) -> query.ask(node.service(), call));
+        check(
+                !reply.isFinal() || reply.code() == refusal,
+                "a call on a topic is refused exactly if the manual says so",
+                () -> "found " + reply + ", expected " + (refusal == null ? "success" : refusal) + " with " + before);
+        return Optional.ofNullable(reply.value());
+    }
+
+    void requireEffect(boolean holds) {
+        check(holds, "a change of a topic reaches all its partitions", owner::state);
+    }
+}

@@ -1,0 +1,69 @@
+package io.walnut.simulation.topic;
+
+import java.util.List;
+import io.walnut.simulation.model.ModelRecord;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.random.RandomGenerator;
+import io.walnut.simulation.workload.Reply;
+import io.walnut.simulation.model.WrittenRecord;
+
+/** A way to use a topic by its name. */
+interface TopicWriter {
+    /**
+     * An append with its conditions.
+     *
+     * @param id the idempotency key, or null
+     * @param anyRecords whether a repeat may have other records, as the delivery of a web hook may
+     * @param conditionKey null for none
+     * @param keyOffset -1 if the key must be absent
+     */
+    record Append(
+            List<WrittenRecord> records, long epoch, String id, boolean anyRecords, String conditionKey, long keyOffset, OptionalLong endsAt) {
+        static Append of(List<WrittenRecord> records, long epoch) {
+            return new Append(records, epoch, null, false, null, -1, OptionalLong.empty());
+        }
+
+        Append with(List<WrittenRecord> otherRecords, long otherEpoch) {
+            return new Append(otherRecords, otherEpoch, id, anyRecords, conditionKey, keyOffset, endsAt);
+        }
+
+        Append withId(String newId, boolean ignoresRecords) {
+            return new Append(records, epoch, newId, ignoresRecords, conditionKey, keyOffset, endsAt);
+        }
+
+        Append ifKeyAt(String key, long offset) {
+            return new Append(records, epoch, id, anyRecords, key, offset, endsAt);
+        }
+
+        Append ifEndsAt(long offset) {
+            return new Append(records, epoch, id, anyRecords, conditionKey, keyOffset, OptionalLong.of(offset));
+        }
+
+        @Override
+        public String toString() {
+            return records
+                    + (epoch == 0 ? "" : " in epoch " + epoch)
+                    + (id == null ? "" : " with the idempotency key " + id)
+                    + (conditionKey == null ? "" : " if " + conditionKey + (keyOffset < 0 ? " is absent" : " is at offset " + keyOffset))
+                    + (endsAt.isEmpty() ? "" : " at offset " + endsAt.getAsLong());
+        }
+    }
+
+    /** The offsets of a batch. The log is null if the answer does not name it. */
+    record Stored(String log, long from, long to, boolean duplicate) {
+        boolean holds(ModelRecord record) {
+            return (log == null || log.equals(record.log.name)) && record.offset >= from && record.offset < to;
+        }
+    }
+
+    Reply<List<Stored>> append(RandomGenerator random, Append append) throws InterruptedException;
+
+    Reply<Optional<KeyMap.Found>> get(RandomGenerator random, String key) throws InterruptedException;
+
+    /** Returns the oldest index whose number of partitions the next call may use. */
+    long knowsIndex();
+
+    /** Returns whether all partitions get the records of an append in one step. */
+    boolean isAtomic(Append append);
+}

@@ -1,0 +1,72 @@
+package io.walnut.simulation.workload;
+
+import io.walnut.node.service.ServiceException.Code;
+import java.util.EnumSet;
+import java.util.concurrent.ExecutionException;
+import io.walnut.node.service.ServiceException;
+import java.util.Set;
+import io.walnut.simulation.cluster.SimulatedNode;
+
+/**
+ * The result or the error of a call, for a client that judges refusals by rules of its own.
+ *
+ * @param code null if the call has succeeded
+ * @param isFinal false after an error that a client would retry
+ * @param inDoubt whether an attempt that has failed may have been applied, or may still be
+ */
+public record Reply<T>(T value, Code code, String message, boolean isFinal, boolean inDoubt) {
+    private static final Set<Code> FAILURES_OF_NODE = EnumSet.of(Code.INTERNAL, Code.NODE_FAILED, Code.CHECKSUM_MISMATCH);
+
+    public static <T> Reply<T> of(T value) {
+        return new Reply<>(value, null, "", true, false);
+    }
+
+    public static <T> Reply<T> refusal(ServiceException failure) {
+        return new Reply<>(null, failure.code(), failure.getMessage(), !failure.isRetryable(), failure.mayHaveBeenApplied());
+    }
+
+    /** Like {@link SimulatedClient#call(int, SimulatedClient.Request)}. */
+    public static <T> Reply<T> call(SimulatedClient client, int attempts, SimulatedClient.Request<T> request) throws InterruptedException {
+        Reply<T> reply;
+        try {
+            reply = client.call(attempts, catching(request, attempts > 1));
+        } catch (ServiceException e) {
+            reply = refusal(e);
+        }
+        return new Reply<>(reply.value, reply.code, reply.message, reply.isFinal, reply.inDoubt || client.inDoubt);
+    }
+
+    /** Like {@link SimulatedClient#callAt}. */
+    public static <T> Reply<T> callAt(SimulatedClient client, SimulatedNode node, SimulatedClient.Request<T> request)
+            throws InterruptedException {
+        try {
+            return client.callAt(node, catching(request, false));
+        } catch (ServiceException e) {
+            return refusal(e);
+        }
+    }
+
+    /** Leaves to {@link SimulatedClient} the failures of a node, and the errors that it is to retry. */
+    private static <T> SimulatedClient.Request<Reply<T>> catching(SimulatedClient.Request<T> request, boolean retries) {
+        return (node, call) -> {
+            try {
+                return of(request.send(node, call));
+            } catch (ServiceException | ExecutionException e) {
+                ServiceException failure = ServiceException.from(e);
+                if ((retries && failure.isRetryable()) || FAILURES_OF_NODE.contains(failure.code())) {
+                    throw e;
+                }
+                return refusal(failure);
+            }
+        };
+    }
+
+    public boolean ok() {
+        return code == null;
+    }
+
+    @Override
+    public String toString() {
+        return ok() ? "success" : code + " (" + message + ")";
+    }
+}

@@ -1,0 +1,66 @@
+package io.walnut.simulation.workload;
+
+import java.time.Duration;
+
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import io.walnut.node.service.ServiceException;
+import io.walnut.simulation.cluster.SimulatedNode;
+import static io.walnut.node.simulation.BrokenRule.check;
+
+/** Makes the calls of a client whose logs nobody else changes, so that the model knows their state exactly before and after each call. */
+public final class SoleOwner {
+    private final Scene scene;
+    private final SimulatedClient client;
+    private final Predicate<String> owns;
+
+    /** Whether an earlier call may still take effect. */
+    private boolean inDoubt;
+
+    /** @param owns accepts the names of the client's logs */
+    public SoleOwner(Scene scene, SimulatedClient client, Predicate<String> owns) {
+        this.scene = scene;
+        this.client = client;
+        this.owns = owns;
+    }
+
+    /** Returns when no earlier call can take effect any more. That is so once a later change has been committed. */
+    public void awaitEarlierCalls() throws ServiceException, InterruptedException {
+        if (inDoubt) {
+            client.callAt(leader(), (node, call) -> node.service().logs().create(call, "marker", Map.of(), true));
+            inDoubt = false;
+        }
+    }
+
+    /** Makes one attempt at the leader, and demands that a refusal changes nothing. Fails at once while an earlier call is in doubt. */
+    public <T> Reply<T> call(SimulatedClient.Request<T> request) throws InterruptedException {
+        if (inDoubt) {
+            return Reply.refusal(ServiceException.unavailable("an earlier call may still take effect"));
+        }
+        String before = state();
+        Reply<T> reply = Reply.callAt(client, leader(), request);
+        inDoubt = !reply.isFinal() || reply.inDoubt();
+        if (!inDoubt && !reply.ok()) {
+            client.environment.sleep(Duration.ofMillis(5)); // usually enough to commit a command that was proposed in spite of the refusal
+        }
+        check(
+                inDoubt || reply.ok() || state().equals(before),
+                "a refused call changes nothing",
+                () -> reply + " has turned " + before + " into " + state());
+        return reply;
+    }
+
+    private SimulatedNode leader() {
+        return scene.group.leader().orElse(scene.group.nodes.getFirst());
+    }
+
+    /** Returns a text that changes with the client's logs. */
+    public String state() {
+        return scene.model.logs().stream()
+                .filter(log -> owns.test(log.name))
+                .map(log -> List.of(log.name, log.id, log.start, log.end, log.sealed, log.writerEpoch, log.alteredIndex, log.cursors))
+                .toList()
+                .toString();
+    }
+}
