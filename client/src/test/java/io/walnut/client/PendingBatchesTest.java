@@ -24,8 +24,10 @@ class PendingBatchesTest {
 
     @Test
     void theFirstBatchHasTheEpochOfTheCurrentTime() {
-        assertThat((long) append(new PendingBatches(ClientClock.SYSTEM)).getEpoch()).isGreaterThanOrEqualTo(earliestEpoch);
-        assertThat((long) append(new PendingBatches(new Producer(7, 1), ClientClock.SYSTEM)).getEpoch())
+        assertThat((long) append(new PendingBatches(ClientClock.SYSTEM)).getEpoch())
+                .isGreaterThanOrEqualTo(earliestEpoch);
+        assertThat((long) append(new PendingBatches(new Producer(7, 1), ClientClock.SYSTEM))
+                        .getEpoch())
                 .isGreaterThanOrEqualTo(earliestEpoch);
     }
 

@@ -1,14 +1,14 @@
 package io.walnut.client;
 
 import io.grpc.CallOptions;
-import java.time.Duration;
-import io.walnut.node.task.Environment;
-import java.util.concurrent.Executor;
-import java.util.function.Function;
 import io.grpc.ManagedChannel;
-import org.jspecify.annotations.NullUnmarked;
-import java.util.random.RandomGenerator;
+import io.walnut.node.task.Environment;
+import java.time.Duration;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.function.Function;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.NullUnmarked;
 
 /** Builds the real Java client on a simulated machine. Its readers, workers and asynchronous calls use real threads, so they must not run. */
 @NullUnmarked

@@ -1,22 +1,22 @@
 package io.walnut.node.grpc;
 
-import io.walnut.node.service.CallContext;
-import java.util.concurrent.CompletableFuture;
-import io.walnut.protocol.v1.ErrorDetail;
-import java.util.concurrent.ExecutionException;
-import java.util.function.Function;
-import java.util.HashMap;
-import java.util.Map;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
-import io.walnut.node.service.NodeService;
-import org.jspecify.annotations.NullUnmarked;
-import java.util.Optional;
-import io.walnut.node.service.RequestMemory;
 import io.grpc.ServerCall;
 import io.grpc.ServerMethodDefinition;
 import io.grpc.Status;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.RequestMemory;
+import io.walnut.protocol.v1.ErrorDetail;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.function.Function;
 import java.util.stream.Stream;
+import org.jspecify.annotations.NullUnmarked;
 
 /** Calls the gRPC handlers for logs and topics in the caller's thread. */
 @NullUnmarked
@@ -47,8 +47,8 @@ public final class SocketlessServer {
         var definition = (ServerMethodDefinition<Object, Object>) methods.get(method.getFullMethodName());
         var call = new UnaryCall(definition.getMethodDescriptor());
         try (RequestMemory.Share memory = service.memory().newShare()) {
-            ServerCall.Listener<Object> handler =
-                    CallContexts.start(context.withMemory(memory), call, new Metadata(), definition.getServerCallHandler());
+            ServerCall.Listener<Object> handler = CallContexts.start(
+                    context.withMemory(memory), call, new Metadata(), definition.getServerCallHandler());
             handler.onMessage(request);
             handler.onHalfClose();
             return call.answer.get();

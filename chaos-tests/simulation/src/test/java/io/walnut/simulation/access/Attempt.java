@@ -1,16 +1,21 @@
 package io.walnut.simulation.access;
 
 import io.walnut.node.service.CallContext;
-import java.util.function.Function;
 import io.walnut.node.service.NodeService;
 import io.walnut.simulation.cluster.SimulatedNode;
+import java.util.function.Function;
 
 /**
  * A call of a limited user, and the permissions that the manual demands for it.
  *
  * @param shown returns what the answer must equal, or is null if only the permissions are judged
  */
-record Attempt(String predicate, Kind kind, Function<Rights, Rights.Verdict> needs, Call call, Function<Rights, Object> shown) {
+record Attempt(
+        String predicate,
+        Kind kind,
+        Function<Rights, Rights.Verdict> needs,
+        Call call,
+        Function<Rights, Object> shown) {
     enum Kind {
         /** Goes to the leader, and touches only the users' own logs. */
         CHANGE,
@@ -33,14 +38,20 @@ record Attempt(String predicate, Kind kind, Function<Rights, Rights.Verdict> nee
     }
 
     static Attempt change(String predicate, Function<Rights, Rights.Verdict> needs, Change change) {
-        return new Attempt(predicate, Kind.CHANGE, needs, (node, call) -> {
-            change.make(node.service(), call);
-            return true;
-        }, null);
+        return new Attempt(
+                predicate,
+                Kind.CHANGE,
+                needs,
+                (node, call) -> {
+                    change.make(node.service(), call);
+                    return true;
+                },
+                null);
     }
 
     static Attempt read(String predicate, Function<Rights, Rights.Verdict> needs, Query query) {
-        return new Attempt(predicate, Kind.LINEARIZABLE_READ, needs, (node, call) -> query.ask(node.service(), call), null);
+        return new Attempt(
+                predicate, Kind.LINEARIZABLE_READ, needs, (node, call) -> query.ask(node.service(), call), null);
     }
 
     Attempt showing(Function<Rights, Object> expected) {

@@ -1,46 +1,46 @@
 package io.walnut.simulation.access;
 
-import org.apache.kafka.common.requests.AbstractRequest;
-import org.apache.kafka.common.requests.AbstractResponse;
-import io.walnut.node.service.ServiceException.Code;
-import org.apache.kafka.common.compress.Compression;
-import org.apache.kafka.common.requests.DescribeProducersRequest;
-import org.apache.kafka.common.message.DescribeProducersRequestData;
-import org.apache.kafka.common.protocol.Errors;
-import org.apache.kafka.common.requests.FetchRequest;
-import org.apache.kafka.common.message.FetchRequestData;
-import java.util.function.Function;
-import java.util.HashMap;
-import org.apache.kafka.common.IsolationLevel;
-import io.walnut.node.service.cluster.LeadershipView;
-import java.util.List;
-import org.apache.kafka.common.requests.ListOffsetsRequest;
-import org.apache.kafka.common.message.ListOffsetsRequestData;
-import java.util.Map;
-import org.apache.kafka.common.record.internal.MemoryRecords;
-import org.apache.kafka.common.requests.ProduceRequest;
-import org.apache.kafka.common.message.ProduceRequestData;
-import java.util.random.RandomGenerator;
-import io.walnut.simulation.workload.Scene;
-import io.walnut.node.service.ServiceException;
-import org.apache.kafka.common.requests.ShareFetchRequest;
-import org.apache.kafka.common.message.ShareFetchRequestData;
-import org.apache.kafka.common.record.internal.SimpleRecord;
-import io.walnut.simulation.cluster.SimulatedNode;
-import io.walnut.node.kafka.wire.SocketlessPort;
-import com.google.common.base.Splitter;
-import org.apache.kafka.common.TopicPartition;
 import static io.walnut.node.simulation.BrokenRule.check;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.base.Splitter;
+import io.walnut.node.kafka.wire.SocketlessPort;
 import io.walnut.node.security.Acl.Operation;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.cluster.LeadershipView;
 import io.walnut.simulation.access.Rights.Effect;
 import io.walnut.simulation.access.Rights.Verdict;
+import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.workload.Scene;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.random.RandomGenerator;
+import org.apache.kafka.common.IsolationLevel;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.compress.Compression;
 import org.apache.kafka.common.errors.AuthorizationException;
+import org.apache.kafka.common.message.DescribeProducersRequestData;
 import org.apache.kafka.common.message.EndTxnRequestData;
+import org.apache.kafka.common.message.FetchRequestData;
 import org.apache.kafka.common.message.InitProducerIdRequestData;
+import org.apache.kafka.common.message.ListOffsetsRequestData;
+import org.apache.kafka.common.message.ProduceRequestData;
+import org.apache.kafka.common.message.ShareFetchRequestData;
+import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.record.internal.MemoryRecords;
+import org.apache.kafka.common.record.internal.SimpleRecord;
+import org.apache.kafka.common.requests.AbstractRequest;
+import org.apache.kafka.common.requests.AbstractResponse;
+import org.apache.kafka.common.requests.DescribeProducersRequest;
 import org.apache.kafka.common.requests.EndTxnRequest;
+import org.apache.kafka.common.requests.FetchRequest;
 import org.apache.kafka.common.requests.InitProducerIdRequest;
+import org.apache.kafka.common.requests.ListOffsetsRequest;
+import org.apache.kafka.common.requests.ProduceRequest;
+import org.apache.kafka.common.requests.ShareFetchRequest;
 
 /** Kafka's requests, each with the permissions that it needs. See "Permissions" in docs/operate/kafka.md. */
 final class KafkaAttempts {
@@ -60,20 +60,53 @@ final class KafkaAttempts {
         TopicPartition partition = partitionOf(log);
         Function<Rights, Verdict> transacts = rights -> rights.onTransactionalId(Operation.WRITE, TRANSACTIONAL_ID);
         return switch (random.nextInt(7)) {
-            case 0 -> attempt(own, Attempt.Kind.CHANGE, rights -> rights.on(Effect.APPEND, own), _ -> produce(partitionOf(own)));
-            case 1 -> attempt(log, Attempt.Kind.LOCAL_READ, rights -> rights.on(Effect.READ, log), _ -> fetch(log, partition));
-            case 2 -> attempt(log, Attempt.Kind.LOCAL_READ, rights -> rights.on(Effect.DESCRIBE, log), _ -> listOffsets(partition));
-            case 3 -> attempt(log, Attempt.Kind.LOCAL_READ, rights -> rights.on(Effect.READ, log), _ -> describeProducers(partition));
-            case 4 -> attempt(TRANSACTIONAL_ID, Attempt.Kind.CHANGE, transacts, _ -> new InitProducerIdRequest.Builder(
-                            new InitProducerIdRequestData().setTransactionalId(TRANSACTIONAL_ID).setTransactionTimeoutMs(60_000))
-                    .build((short) 4));
-            case 5 -> attempt(TRANSACTIONAL_ID, Attempt.Kind.CHANGE, transacts, _ -> new EndTxnRequest.Builder(
-                            new EndTxnRequestData().setTransactionalId(TRANSACTIONAL_ID).setProducerId(1), false)
-                    .build((short) 3));
+            case 0 ->
+                attempt(
+                        own,
+                        Attempt.Kind.CHANGE,
+                        rights -> rights.on(Effect.APPEND, own),
+                        _ -> produce(partitionOf(own)));
+            case 1 ->
+                attempt(
+                        log,
+                        Attempt.Kind.LOCAL_READ,
+                        rights -> rights.on(Effect.READ, log),
+                        _ -> fetch(log, partition));
+            case 2 ->
+                attempt(
+                        log,
+                        Attempt.Kind.LOCAL_READ,
+                        rights -> rights.on(Effect.DESCRIBE, log),
+                        _ -> listOffsets(partition));
+            case 3 ->
+                attempt(
+                        log,
+                        Attempt.Kind.LOCAL_READ,
+                        rights -> rights.on(Effect.READ, log),
+                        _ -> describeProducers(partition));
+            case 4 ->
+                attempt(
+                        TRANSACTIONAL_ID,
+                        Attempt.Kind.CHANGE,
+                        transacts,
+                        _ -> new InitProducerIdRequest.Builder(new InitProducerIdRequestData()
+                                        .setTransactionalId(TRANSACTIONAL_ID)
+                                        .setTransactionTimeoutMs(60_000))
+                                .build((short) 4));
+            case 5 ->
+                attempt(
+                        TRANSACTIONAL_ID,
+                        Attempt.Kind.CHANGE,
+                        transacts,
+                        _ -> new EndTxnRequest.Builder(
+                                        new EndTxnRequestData()
+                                                .setTransactionalId(TRANSACTIONAL_ID)
+                                                .setProducerId(1),
+                                        false)
+                                .build((short) 3));
             default -> shareFetch();
         };
     }
-
 
     private Attempt shareFetch() {
         String log = ServiceAttempts.LOG;
@@ -81,10 +114,17 @@ final class KafkaAttempts {
         return attempt(
                 log,
                 Attempt.Kind.CHANGE,
-                rights -> rights.onGroup(Operation.READ, "h").and(rights.on(Effect.READ, log)).and(rights.on(Effect.CONSUME, log)),
+                rights -> rights.onGroup(Operation.READ, "h")
+                        .and(rights.on(Effect.READ, log))
+                        .and(rights.on(Effect.CONSUME, log)),
                 node -> {
-                    var data = new ShareFetchRequestData().setGroupId("h").setMemberId("user").setMaxRecords(1).setMaxBytes(1000);
-                    var topic = new ShareFetchRequestData.FetchTopic().setTopicId(port(node).topicId(id));
+                    var data = new ShareFetchRequestData()
+                            .setGroupId("h")
+                            .setMemberId("user")
+                            .setMaxRecords(1)
+                            .setMaxBytes(1000);
+                    var topic = new ShareFetchRequestData.FetchTopic()
+                            .setTopicId(port(node).topicId(id));
                     topic.partitions().add(new ShareFetchRequestData.FetchPartition());
                     data.topics().add(topic);
                     return new ShareFetchRequest(data, (short) 1);
@@ -92,26 +132,46 @@ final class KafkaAttempts {
     }
 
     private SocketlessPort port(SimulatedNode.Running node) {
-        return ports.computeIfAbsent(node, _ -> new SocketlessPort(node.service(), new LeadershipView(node.member()), node.node().config));
+        return ports.computeIfAbsent(
+                node, _ -> new SocketlessPort(node.service(), new LeadershipView(node.member()), node.node().config));
     }
 
-    private Attempt attempt(String subject, Attempt.Kind kind, Function<Rights, Verdict> needs, Function<SimulatedNode.Running, AbstractRequest> request) {
+    private Attempt attempt(
+            String subject,
+            Attempt.Kind kind,
+            Function<Rights, Verdict> needs,
+            Function<SimulatedNode.Running, AbstractRequest> request) {
         boolean inEventLoop = scene.scheduler.random().nextBoolean();
-        return new Attempt("sends a Kafka request about " + subject, kind, needs, (node, call) -> {
-            AbstractRequest sent = request.apply(node);
-            AbstractResponse response = port(node).serve(port(node).accept(), sent, call, inEventLoop).get();
-            for (Errors error : errorsOf(response)) {
-                check(error != Errors.UNKNOWN_SERVER_ERROR || node.hasCrashed(), "a sound node does not fail", response::toString);
-                throw ServiceException.of(
-                        error.exception() instanceof AuthorizationException ? Code.PERMISSION_DENIED : Code.OUTCOME_UNKNOWN,
-                        sent.apiKey().name + " gets " + error);
-            }
-            return true;
-        }, null);
+        return new Attempt(
+                "sends a Kafka request about " + subject,
+                kind,
+                needs,
+                (node, call) -> {
+                    AbstractRequest sent = request.apply(node);
+                    AbstractResponse response = port(node)
+                            .serve(port(node).accept(), sent, call, inEventLoop)
+                            .get();
+                    for (Errors error : errorsOf(response)) {
+                        check(
+                                error != Errors.UNKNOWN_SERVER_ERROR || node.hasCrashed(),
+                                "a sound node does not fail",
+                                response::toString);
+                        throw ServiceException.of(
+                                error.exception() instanceof AuthorizationException
+                                        ? Code.PERMISSION_DENIED
+                                        : Code.OUTCOME_UNKNOWN,
+                                sent.apiKey().name + " gets " + error);
+                    }
+                    return true;
+                },
+                null);
     }
 
     private static List<Errors> errorsOf(AbstractResponse response) {
-        return response.errorCounts().keySet().stream().filter(error -> error != Errors.NONE).sorted().toList();
+        return response.errorCounts().keySet().stream()
+                .filter(error -> error != Errors.NONE)
+                .sorted()
+                .toList();
     }
 
     private static TopicPartition partitionOf(String log) {
@@ -127,7 +187,10 @@ final class KafkaAttempts {
                         .setPartitionData(List.of(new ProduceRequestData.PartitionProduceData()
                                 .setIndex(partition.partition())
                                 .setRecords(MemoryRecords.withRecords(
-                                        Compression.NONE, new SimpleRecord(scene.scheduler.millis(), scene.newValue().getBytes(UTF_8)))))));
+                                        Compression.NONE,
+                                        new SimpleRecord(
+                                                scene.scheduler.millis(),
+                                                scene.newValue().getBytes(UTF_8)))))));
         return new ProduceRequest(data, (short) 9);
     }
 
@@ -137,19 +200,28 @@ final class KafkaAttempts {
                 .setFetchOffset(scene.model.find(log).map(found -> found.start).orElse(0L))
                 .setPartitionMaxBytes(1);
         return new FetchRequest(
-                new FetchRequestData().setTopics(List.of(new FetchRequestData.FetchTopic().setTopic(partition.topic()).setPartitions(List.of(wanted)))),
+                new FetchRequestData()
+                        .setTopics(List.of(new FetchRequestData.FetchTopic()
+                                .setTopic(partition.topic())
+                                .setPartitions(List.of(wanted)))),
                 (short) 12);
     }
 
     private static AbstractRequest listOffsets(TopicPartition partition) {
-        var wanted = new ListOffsetsRequestData.ListOffsetsPartition().setPartitionIndex(partition.partition()).setTimestamp(ListOffsetsRequest.LATEST_TIMESTAMP);
+        var wanted = new ListOffsetsRequestData.ListOffsetsPartition()
+                .setPartitionIndex(partition.partition())
+                .setTimestamp(ListOffsetsRequest.LATEST_TIMESTAMP);
         return ListOffsetsRequest.Builder.forConsumer(true, IsolationLevel.READ_COMMITTED)
-                .setTargetTimes(List.of(new ListOffsetsRequestData.ListOffsetsTopic().setName(partition.topic()).setPartitions(List.of(wanted))))
+                .setTargetTimes(List.of(new ListOffsetsRequestData.ListOffsetsTopic()
+                        .setName(partition.topic())
+                        .setPartitions(List.of(wanted))))
                 .build((short) 7);
     }
 
     private static AbstractRequest describeProducers(TopicPartition partition) {
-        var wanted = new DescribeProducersRequestData.TopicRequest().setName(partition.topic()).setPartitionIndexes(List.of(partition.partition()));
+        var wanted = new DescribeProducersRequestData.TopicRequest()
+                .setName(partition.topic())
+                .setPartitionIndexes(List.of(partition.partition()));
         var data = new DescribeProducersRequestData();
         data.topics().add(wanted);
         return new DescribeProducersRequest.Builder(data).build((short) 0);

@@ -1,37 +1,42 @@
 package io.walnut.simulation.access;
 
+import static io.walnut.node.simulation.BrokenRule.check;
+
 import io.walnut.node.security.AccessControl;
-import io.walnut.simulation.workload.Activity;
 import io.walnut.node.security.Caller;
+import io.walnut.node.security.Principal;
+import io.walnut.node.security.StoredPassword;
+import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.simulation.access.Rights.Effect;
+import io.walnut.simulation.access.Rights.Verdict;
+import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.workload.Activity;
+import io.walnut.simulation.workload.Reply;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.simulation.workload.SoleOwner;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import java.util.HashMap;
 import java.util.List;
-import java.util.function.LongFunction;
-import java.util.stream.LongStream;
 import java.util.Map;
-import io.walnut.simulation.model.Model;
-import io.walnut.node.security.Principal;
-import java.util.random.RandomGenerator;
-import io.walnut.simulation.workload.Reply;
-import io.walnut.simulation.workload.Scene;
-import io.walnut.node.service.ServiceException;
-import io.walnut.wal.logs.LogPolicy.Setting;
-import io.walnut.simulation.workload.SimulatedClient;
-import io.walnut.simulation.cluster.SimulatedNode;
-import io.walnut.simulation.workload.SoleOwner;
-import io.walnut.wal.logs.StateVersion;
-import io.walnut.node.security.StoredPassword;
+import java.util.function.Function;
+import java.util.function.LongFunction;
 import java.util.function.Supplier;
-import static io.walnut.node.simulation.BrokenRule.check;
-
-import io.walnut.simulation.access.Rights.Verdict;
+import java.util.random.RandomGenerator;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 /**
  * A client with a token and a user with a password, whose rights change during the run. They read all logs, but change only their own,
  * so that a refusal can be seen to change nothing.
  */
 public final class LimitedUsers implements Activity {
+    private static final String NUMBERED = "w";
+
     private final Scene scene;
     private final Model model;
     private final AccessAdmin admin;
@@ -57,7 +62,7 @@ public final class LimitedUsers implements Activity {
         this.model = scene.model;
         this.admin = new AccessAdmin(scene);
         this.client = new SimulatedClient(scene, "A limited user");
-        this.owner = new SoleOwner(scene, client, ServiceAttempts::isOwn);
+        this.owner = new SoleOwner(scene, client, log -> ServiceAttempts.isOwn(log) || log.startsWith(NUMBERED + "/"));
         this.service = new ServiceAttempts(scene);
         this.kafka = new KafkaAttempts(scene);
     }
@@ -86,13 +91,18 @@ public final class LimitedUsers implements Activity {
         }
         for (int left = 8; left > 0; left--) {
             owner.awaitEarlierCalls();
-            make(random, random.nextInt(7) == 0 ? kafka.any(random) : service.any(random));
+            make(random, admin.file(random), random.nextInt(7) == 0 ? kafka.any(random) : service.any(random));
+        }
+        if (random.nextInt(4) == 0) {
+            fillGap(random);
         }
     }
 
     private void prepareLogs(RandomGenerator random) throws Exception {
         Map<Setting, Long> settings = Map.of(Setting.COMPACT_BY_KEY, 1L);
-        boolean replace = model.find(ServiceAttempts.LOG).filter(log -> log.sealed || log.writerEpoch > 0).isPresent();
+        boolean replace = model.find(ServiceAttempts.LOG)
+                .filter(log -> log.sealed || log.writerEpoch > 0)
+                .isPresent();
         long requestId = random.nextLong();
         var _ = owner.call((node, call) -> {
             if (replace) {
@@ -108,8 +118,35 @@ public final class LimitedUsers implements Activity {
         });
     }
 
-    private void make(RandomGenerator random, Attempt attempt) throws Exception {
-        AccessAdmin.InstalledFile file = admin.file(random);
+    /** "A client cannot widen its own permissions by changing what a name means." */
+    private void fillGap(RandomGenerator random) throws Exception {
+        String first = NUMBERED + "/0";
+        String second = NUMBERED + "/1";
+        Reply<?> prepared = owner.call((node, call) -> {
+            if (model.find(first).isPresent()) {
+                node.service().logs().delete(call, first, Command.ANY_LOG, false);
+            }
+            return node.service().logs().create(call, second, Map.of(), true);
+        });
+        if (prepared.ok()) {
+            var rules = List.of(
+                    new Rights.FileRule("anyone", first, List.of("create")),
+                    new Rights.FileRule("anyone", NUMBERED, List.of("read")),
+                    new Rights.FileRule("anyone", second, List.of(Scene.pick(random, List.of("read", "describe")))));
+            Function<Rights, Verdict> needs = rights -> Verdict.of(rights.may(Effect.CREATE, first)
+                    && Stream.of(Effect.values())
+                            .allMatch(effect -> rights.may(effect, second) || !rights.mayOnNew(effect, second)));
+            make(
+                    random,
+                    admin.write(rules),
+                    Attempt.change(
+                            "creates " + first,
+                            needs,
+                            (service, call) -> service.logs().create(call, first, Map.of(), false, 1)));
+        }
+    }
+
+    private void make(RandomGenerator random, AccessAdmin.InstalledFile file, Attempt attempt) throws Exception {
         boolean hasPassword = model.accessAt(model.index()).keySet().stream().anyMatch(key -> key.startsWith("user\0"));
         String user = hasPassword && random.nextBoolean() ? AccessAdmin.WITH_PASSWORD : AccessAdmin.WITH_TOKEN;
         var arrival = new Arrival();
@@ -125,14 +162,24 @@ public final class LimitedUsers implements Activity {
         client.say("with the name " + user + " " + attempt.predicate());
         Reply<Object> reply = attempt.kind() == Attempt.Kind.CHANGE
                 ? owner.call(request)
-                : Reply.callAt(client, random.nextBoolean() ? scene.group.leader().orElse(client.anyNode(random)) : client.anyNode(random), request);
+                : Reply.callAt(
+                        client,
+                        random.nextBoolean()
+                                ? scene.group.leader().orElse(client.anyNode(random))
+                                : client.anyNode(random),
+                        request);
         if (arrival.applied < 0 || !reply.isFinal()) {
             logins.values().remove(arrival.login);
             return;
         }
         client.say("gets " + (reply.ok() ? "an answer" : reply.code()));
         boolean caughtUp = reply.ok() && attempt.kind() == Attempt.Kind.LINEARIZABLE_READ;
-        judge(attempt, reply, caughtUp ? began : arrival.applied, arrival.login, index -> new Rights(scene.group, index, user, file.rules()));
+        judge(
+                attempt,
+                reply,
+                caughtUp ? began : arrival.applied,
+                arrival.login,
+                index -> new Rights(scene.group, index, user, file.rules()));
         if (reply.ok() && attempt.shown() != null && began == model.index()) {
             var rights = new Rights(scene.group, began, user, file.rules());
             Object expected = attempt.shown().apply(rights);
@@ -148,7 +195,8 @@ public final class LimitedUsers implements Activity {
             if (control.passwordsOf(AccessAdmin.WITH_PASSWORD).isEmpty()) {
                 var _ = node.service().access().catchUp();
             }
-            StoredPassword password = control.passwordsOf(AccessAdmin.WITH_PASSWORD).stream().findFirst()
+            StoredPassword password = control.passwordsOf(AccessAdmin.WITH_PASSWORD).stream()
+                    .findFirst()
                     .orElseThrow(() -> ServiceException.unavailable("the user is unknown"));
             String stored = node.logs().replica().access().get(password.key());
             logins.put(control, new Login(control.identifyUser(password), numberOf(stored)));
@@ -163,18 +211,30 @@ public final class LimitedUsers implements Activity {
 
     /** The node may have decided by its state at any index from {@code oldest} on. */
     private void judge(Attempt attempt, Reply<?> reply, long oldest, Login login, LongFunction<Rights> rights) {
-        Supplier<String> details = () -> "the call that " + attempt.predicate() + " has " + reply + " with " + rights.apply(model.index());
-        Supplier<LongStream> indexes = () -> LongStream.iterate(model.index(), index -> index >= oldest, index -> index - 1);
+        Supplier<String> details =
+                () -> "the call that " + attempt.predicate() + " has " + reply + " with " + rights.apply(model.index());
+        Supplier<LongStream> indexes =
+                () -> LongStream.iterate(model.index(), index -> index >= oldest, index -> index - 1);
         if (reply.ok()) {
-            check(indexes.get().anyMatch(index -> attempt.needs().apply(rights.apply(index)) != Verdict.REFUSED), "a call needs its permissions", details);
-            check(login == null || indexes.get().anyMatch(index -> isValid(login, index)), "a deleted user's calls fail", details);
+            check(
+                    indexes.get().anyMatch(index -> attempt.needs().apply(rights.apply(index)) != Verdict.REFUSED),
+                    "a call needs its permissions",
+                    details);
+            check(
+                    login == null || indexes.get().anyMatch(index -> isValid(login, index)),
+                    "a deleted user's calls fail",
+                    details);
         } else if (reply.code() == Code.PERMISSION_DENIED || reply.code() == Code.UNAUTHENTICATED) {
-            check(indexes.get().anyMatch(index -> attempt.needs().apply(rights.apply(index)) != Verdict.ALLOWED), "the documented permissions are enough", details);
+            check(
+                    indexes.get().anyMatch(index -> attempt.needs().apply(rights.apply(index)) != Verdict.ALLOWED),
+                    "the documented permissions are enough",
+                    details);
         }
     }
 
     private boolean isValid(Login login, long index) {
         return model.accessAt(index).entrySet().stream()
-                .anyMatch(entry -> entry.getKey().startsWith("user\0") && numberOf(entry.getValue()).equals(login.password));
+                .anyMatch(entry -> entry.getKey().startsWith("user\0")
+                        && numberOf(entry.getValue()).equals(login.password));
     }
 }

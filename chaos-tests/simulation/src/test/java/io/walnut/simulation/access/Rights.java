@@ -1,22 +1,28 @@
 package io.walnut.simulation.access;
 
+import com.google.common.base.Splitter;
 import io.walnut.node.security.Acl;
+import io.walnut.node.security.Acl.Operation;
+import io.walnut.node.security.Acl.ResourceType;
+import io.walnut.simulation.cluster.ScriptedGroup;
+import io.walnut.simulation.topic.ModelTopic;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
-import io.walnut.simulation.topic.ModelTopic;
-import io.walnut.simulation.cluster.ScriptedGroup;
 import java.util.Set;
-import com.google.common.base.Splitter;
 import java.util.stream.Stream;
-
-import io.walnut.node.security.Acl.Operation;
-import io.walnut.node.security.Acl.ResourceType;
 
 /** What a client may do after the entry with an index, by docs/operate/access.md and "Permissions" in docs/operate/security.md. */
 final class Rights {
-    private static final Set<Operation> INCLUDE_DESCRIBE =
-            EnumSet.of(Operation.READ, Operation.WRITE, Operation.CREATE, Operation.ALTER, Operation.ALTER_CONFIGS, Operation.DELETE);
+    private static final Set<Operation> INCLUDE_DESCRIBE = EnumSet.of(
+            Operation.READ,
+            Operation.WRITE,
+            Operation.CREATE,
+            Operation.ALTER,
+            Operation.ALTER_CONFIGS,
+            Operation.DELETE);
+    private static final Set<Operation> INCLUDE_DESCRIBE_OF_CLUSTER =
+            EnumSet.of(Operation.READ, Operation.WRITE, Operation.ALTER, Operation.DELETE);
 
     private final ScriptedGroup group;
     private final long index;
@@ -77,9 +83,12 @@ final class Rights {
     Rights(ScriptedGroup group, long index, String user, List<FileRule> rules) {
         this.group = group;
         this.index = index;
-        this.file = rules.stream().filter(rule -> List.of("anyone", "client:" + user).contains(rule.who)).toList();
+        this.file = rules.stream()
+                .filter(rule -> List.of("anyone", "client:" + user).contains(rule.who))
+                .toList();
         this.acls = aclsIn(group.model.accessAt(index)).stream()
-                .filter(acl -> List.of("User:*", "User:" + user, "User:CN=" + user).contains(acl.principal()))
+                .filter(acl ->
+                        List.of("User:*", "User:" + user, "User:CN=" + user).contains(acl.principal()))
                 .toList();
     }
 
@@ -89,7 +98,12 @@ final class Rights {
                 .map(key -> Splitter.on('\0').splitToList(key))
                 .filter(key -> key.getFirst().equals("acl"))
                 .map(key -> new Acl(
-                        key.get(1), key.get(4).equals("ALLOW"), Operation.valueOf(key.get(5)), ResourceType.valueOf(key.get(2)), key.get(3).equals("PREFIXED"), key.get(6)))
+                        key.get(1),
+                        key.get(4).equals("ALLOW"),
+                        Operation.valueOf(key.get(5)),
+                        ResourceType.valueOf(key.get(2)),
+                        key.get(3).equals("PREFIXED"),
+                        key.get(6)))
                 .toList();
     }
 
@@ -97,7 +111,8 @@ final class Rights {
     List<String> logsOf(String name) {
         return group.model.named(name).anyMatch(log -> log.existsAt(index))
                 ? List.of(name)
-                : new ModelTopic(group, name).partitionsAt(index).stream().map(log -> log.name).toList();
+                : new ModelTopic(group, name)
+                        .partitionsAt(index).stream().map(log -> log.name).toList();
     }
 
     /** For a call that needs a permission on a log, or on each partition of a topic. */
@@ -127,9 +142,10 @@ final class Rights {
     private boolean decide(Effect effect, String log, String topic) {
         return !denies(ResourceType.TOPIC, effect.operation, log)
                 && !denies(ResourceType.TOPIC, effect.operation, withoutNumber(log))
-                && (Stream.of(log, topic).anyMatch(name -> allows(ResourceType.TOPIC, effect.operation, name)
-                                || fileAllows(effect.verb, name)
-                                || (effect == Effect.DELIVER && fileAllows("append", name)))
+                && (Stream.of(log, topic)
+                                .anyMatch(name -> allows(ResourceType.TOPIC, effect.operation, name)
+                                        || fileAllows(effect.verb, name)
+                                        || (effect == Effect.DELIVER && fileAllows("append", name)))
                         || (effect == Effect.CREATE && onCluster(Operation.CREATE) == Verdict.ALLOWED));
     }
 
@@ -147,14 +163,16 @@ final class Rights {
 
     private Verdict onOther(ResourceType type, Operation operation, String name, String verb, String prefix) {
         return Verdict.of(!denies(type, operation, name)
-                && (allows(type, operation, name) || fileAllows(operation == Operation.DESCRIBE ? "describe" : verb, prefix + name)));
+                && (allows(type, operation, name)
+                        || fileAllows(operation == Operation.DESCRIBE ? "describe" : verb, prefix + name)));
     }
 
-    /** Of the operations on the cluster, only {@code alter} includes {@code describe}. */
     Verdict onCluster(Operation operation) {
         return Verdict.of(!denies(ResourceType.CLUSTER, operation, Acl.CLUSTER)
                 && matching(ResourceType.CLUSTER, true, Acl.CLUSTER)
-                        .anyMatch(given -> given == operation || given == Operation.ALL || (operation == Operation.DESCRIBE && given == Operation.ALTER)));
+                        .anyMatch(given -> given == operation
+                                || given == Operation.ALL
+                                || (operation == Operation.DESCRIBE && INCLUDE_DESCRIBE_OF_CLUSTER.contains(given))));
     }
 
     /** A client without any permission is refused, so that an empty list does not hide a mistake in the access file. */
@@ -163,7 +181,11 @@ final class Rights {
     }
 
     List<String> visibleLogs() {
-        return group.model.allLogs().stream().filter(log -> log.existsAt(index) && may(Effect.DESCRIBE, log.name)).map(log -> log.name).sorted().toList();
+        return group.model.allLogs().stream()
+                .filter(log -> log.existsAt(index) && may(Effect.DESCRIBE, log.name))
+                .map(log -> log.name)
+                .sorted()
+                .toList();
     }
 
     private boolean fileAllows(String verb, String name) {
@@ -176,13 +198,17 @@ final class Rights {
 
     private boolean allows(ResourceType type, Operation operation, String name) {
         return matching(type, true, name)
-                .anyMatch(given -> given == operation || given == Operation.ALL || (operation == Operation.DESCRIBE && INCLUDE_DESCRIBE.contains(given)));
+                .anyMatch(given -> given == operation
+                        || given == Operation.ALL
+                        || (operation == Operation.DESCRIBE && INCLUDE_DESCRIBE.contains(given)));
     }
 
     private Stream<Operation> matching(ResourceType type, boolean allowing, String name) {
         return acls.stream()
                 .filter(acl -> acl.resourceType() == type && acl.allows() == allowing)
-                .filter(acl -> acl.prefixed() ? name.startsWith(acl.name()) : acl.name().equals(name) || acl.name().equals("*"))
+                .filter(acl -> acl.prefixed()
+                        ? name.startsWith(acl.name())
+                        : acl.name().equals(name) || acl.name().equals("*"))
                 .map(Acl::operation);
     }
 

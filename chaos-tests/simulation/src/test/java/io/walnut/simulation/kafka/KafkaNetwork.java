@@ -1,7 +1,5 @@
 package io.walnut.simulation.kafka;
 
-import org.apache.kafka.common.Uuid;
-
 import io.walnut.node.kafka.wire.CloseConnectionException;
 import io.walnut.node.kafka.wire.SocketlessPort;
 import io.walnut.node.service.cluster.LeadershipView;
@@ -17,6 +15,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
+import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.AbstractResponse;

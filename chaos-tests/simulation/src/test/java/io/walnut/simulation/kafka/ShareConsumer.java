@@ -1,40 +1,40 @@
 package io.walnut.simulation.kafka;
 
-import org.apache.kafka.common.requests.AbstractRequest;
-import org.apache.kafka.common.requests.AbstractResponse;
-import java.util.ArrayList;
+import static io.walnut.node.simulation.BrokenRule.check;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelQueues.JobState;
+import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.simulation.topic.ModelTopic;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.simulation.workload.SimulatedClient;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
-import org.apache.kafka.common.protocol.Errors;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import io.walnut.simulation.model.Model;
-import io.walnut.simulation.model.ModelLog;
-import io.walnut.simulation.model.ModelRecord;
-import io.walnut.simulation.topic.ModelTopic;
 import java.util.NavigableMap;
 import java.util.Optional;
-import java.util.random.RandomGenerator;
-import io.walnut.simulation.workload.Scene;
 import java.util.Set;
-import org.apache.kafka.common.requests.ShareAcknowledgeRequest;
+import java.util.TreeMap;
+import java.util.random.RandomGenerator;
 import org.apache.kafka.common.message.ShareAcknowledgeRequestData;
+import org.apache.kafka.common.message.ShareFetchRequestData;
+import org.apache.kafka.common.message.ShareFetchResponseData;
+import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.requests.AbstractRequest;
+import org.apache.kafka.common.requests.AbstractResponse;
+import org.apache.kafka.common.requests.ShareAcknowledgeRequest;
 import org.apache.kafka.common.requests.ShareAcknowledgeResponse;
 import org.apache.kafka.common.requests.ShareFetchRequest;
-import org.apache.kafka.common.message.ShareFetchRequestData;
 import org.apache.kafka.common.requests.ShareFetchResponse;
-import org.apache.kafka.common.message.ShareFetchResponseData;
-import io.walnut.simulation.workload.SimulatedClient;
-import io.walnut.simulation.cluster.SimulatedNode;
-import java.util.TreeMap;
-import io.walnut.simulation.model.WrittenRecord;
-import static io.walnut.node.simulation.BrokenRule.check;
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import io.walnut.simulation.model.ModelQueues.JobState;
 import org.apache.kafka.common.requests.ShareRequestMetadata;
 
 /** A member of a share group. It has one session at a time, and holds each answer to the jobs of the model. */
@@ -55,16 +55,24 @@ final class ShareConsumer {
     private List<ModelLog> partitions;
     private int epoch;
 
-    /** In the order of Kafka's numbers, which begin at 1. */
     enum Answer {
-        ACCEPT,
-        RELEASE,
-        REJECT,
-        RENEW
+        ACCEPT(1),
+        RELEASE(2),
+        REJECT(3),
+        RENEW(4);
+
+        final byte type;
+
+        Answer(int type) {
+            this.type = (byte) type;
+        }
     }
 
     /** The state of the cluster when a request was sent. */
-    record Moment(long timeMs, long term, int removals) {}
+    record Moment(long timeMs, long term, int removals, String node) {
+        /** For a lock about which the model knows nothing. */
+        static final Moment UNKNOWN = new Moment(0, -1, 0, "");
+    }
 
     record Lock(ModelRecord record, long receipt, Moment asked) {}
 
@@ -85,11 +93,18 @@ final class ShareConsumer {
         List<Answer> answers = random.nextInt(4) == 0 ? List.of(Answer.RELEASE) : List.of(Answer.values());
         for (int left = answers.size() == 1 ? 6 : 1 + random.nextInt(3); left > 0 && connect(random, topic); left--) {
             Map<ModelRecord, Answer> chosen = new LinkedHashMap<>();
-            held.keySet().stream().filter(_ -> random.nextInt(6) > 0).forEach(record -> chosen.put(record, Scene.pick(random, answers)));
+            held.keySet().stream()
+                    .filter(_ -> random.nextInt(6) > 0)
+                    .forEach(record -> chosen.put(record, Scene.pick(random, answers)));
             if (epoch > 0 && (chosen.containsValue(Answer.RENEW) || random.nextInt(3) == 0)) {
-                acknowledge(chosen, random.nextInt(8) == 0, random.nextInt(10) == 0);
+                acknowledge(
+                        chosen, !chosen.containsValue(Answer.RENEW) && random.nextInt(4) == 0, random.nextInt(10) == 0);
             } else {
-                fetch(chosen, 1 + random.nextInt(6), Scene.pick(random, List.of(1, 1 << 20, 1 << 20)), random.nextInt(3) == 0 ? random.nextInt(1500) : 0);
+                fetch(
+                        chosen,
+                        1 + random.nextInt(6),
+                        Scene.pick(random, List.of(1, 1 << 20, 1 << 20)),
+                        random.nextInt(3) == 0 ? random.nextInt(1500) : 0);
             }
         }
         if (random.nextInt(8) == 0) {
@@ -100,7 +115,9 @@ final class ShareConsumer {
     /** Accepts all records of a topic. */
     void drain(RandomGenerator random, String topic) throws Exception {
         disconnect();
-        for (int fruitless = 0; fruitless < 3 && connect(random, topic); fruitless = held.isEmpty() ? fruitless + 1 : 0) {
+        for (int fruitless = 0;
+                fruitless < 3 && connect(random, topic);
+                fruitless = held.isEmpty() ? fruitless + 1 : 0) {
             Map<ModelRecord, Answer> all = new LinkedHashMap<>();
             held.keySet().forEach(record -> all.put(record, Answer.ACCEPT));
             fetch(all, 500, 1 << 20, 100);
@@ -109,8 +126,14 @@ final class ShareConsumer {
     }
 
     private boolean connect(RandomGenerator random, String topic) {
-        SimulatedNode node = scene.group.leader().filter(_ -> scene.calm || random.nextInt(20) > 0).orElse(client.anyNode(random));
-        if (hasSession() && (!connection.server.node().equals(node) || connection.server.hasCrashed() || !partitions.getFirst().exists())) {
+        SimulatedNode node = scene.group
+                .leader()
+                .filter(_ -> scene.calm || random.nextInt(20) > 0)
+                .orElse(client.anyNode(random));
+        if (hasSession()
+                && (!connection.server.node().equals(node)
+                        || connection.server.hasCrashed()
+                        || !partitions.getFirst().exists())) {
             disconnect();
         }
         String name = hasSession() ? partitions.getFirst().name.replace("/0", "") : topic;
@@ -140,7 +163,9 @@ final class ShareConsumer {
         connection.broken = scene.scheduler.random().nextDouble() < scene.lossRate / 2;
         Optional<AbstractResponse> response = connection.send(request).get();
         epoch++;
-        Errors error = response.map(each -> each instanceof ShareFetchResponse fetch ? fetch.error() : ((ShareAcknowledgeResponse) each).error())
+        Errors error = response.map(each -> each instanceof ShareFetchResponse fetch
+                        ? fetch.error()
+                        : ((ShareAcknowledgeResponse) each).error())
                 .orElse(Errors.NONE);
         check(error == Errors.NONE, "a share session lasts as long as its connection", error::name);
         if (response.isEmpty()) {
@@ -151,20 +176,30 @@ final class ShareConsumer {
     }
 
     private Moment now() {
-        return new Moment(scene.scheduler.millis(), scene.group.entry(scene.group.commitIndex()).term(), group.removals);
+        return new Moment(
+                scene.scheduler.millis(),
+                scene.group.entry(scene.group.commitIndex()).term(),
+                group.removals,
+                connection.server.node().id);
     }
 
     /** Returns whether a lock that was taken after a moment must still hold. */
     private boolean isUndisturbedSince(Moment moment) {
-        return now().term == moment.term && now().removals == moment.removals && now().timeMs + model.clockSlackMs < moment.timeMs + LOCK_MS;
+        return now().term == moment.term
+                && now().removals == moment.removals
+                && now().timeMs + model.clockSlackMs < moment.timeMs + LOCK_MS;
     }
 
     private Optional<JobState> jobOf(ModelRecord record) {
-        return model.queues.stateOf(record.log.id, ShareGroup.QUEUE, record.offset).filter(_ -> record.isLive());
+        return model.queues
+                .stateOf(record.log.id, ShareGroup.QUEUE, record.offset)
+                .filter(_ -> record.isLive());
     }
 
     private boolean isStillLocked(Lock lock) {
-        return jobOf(lock.record).filter(job -> job.locked() && job.receipt() == lock.receipt).isPresent();
+        return jobOf(lock.record)
+                .filter(job -> job.locked() && job.receipt() == lock.receipt)
+                .isPresent();
     }
 
     // ---- Fetches
@@ -173,8 +208,13 @@ final class ShareConsumer {
         var topic = new ShareFetchRequestData.FetchTopic().setTopicId(connection.topicId(partitions.getFirst().id));
         for (ModelLog log : partitions) {
             var partition = new ShareFetchRequestData.FetchPartition().setPartitionIndex(partitions.indexOf(log));
-            ranges(answers, log).forEach((first, types) -> partition.acknowledgementBatches()
-                    .add(new ShareFetchRequestData.AcknowledgementBatch().setFirstOffset(first).setLastOffset(first + types.size() - 1).setAcknowledgeTypes(compact(types))));
+            ranges(answers, log)
+                    .forEach((first, types) -> partition
+                            .acknowledgementBatches()
+                            .add(new ShareFetchRequestData.AcknowledgementBatch()
+                                    .setFirstOffset(first)
+                                    .setLastOffset(first + types.size() - 1)
+                                    .setAcknowledgeTypes(compact(types))));
             topic.partitions().add(partition);
             group.fetching(log, connection.server.member().appliedIndex());
         }
@@ -187,24 +227,31 @@ final class ShareConsumer {
                 .setMaxWaitMs(waitMs);
         data.topics().add(topic);
         Moment asked = now();
-        client.say("fetches " + partitions.getFirst().name + " at " + connection.server.node().id + (answers.isEmpty() ? "" : " with " + answers));
+        client.say("fetches " + partitions.getFirst().name + " at " + connection.server.node().id
+                + (answers.isEmpty() ? "" : " with " + answers));
         if (!(exchange(new ShareFetchRequest(data, VERSION)).orElse(null) instanceof ShareFetchResponse response)) {
             return;
         }
         Map<ModelLog, ShareFetchResponseData.PartitionData> parts = new LinkedHashMap<>();
-        response.data().responses().forEach(each -> each.partitions().forEach(part -> parts.put(partitions.get(part.partitionIndex()), part)));
+        response.data()
+                .responses()
+                .forEach(each ->
+                        each.partitions().forEach(part -> parts.put(partitions.get(part.partitionIndex()), part)));
         List<Integer> attempts = new ArrayList<>();
         for (ModelLog log : partitions) {
             var part = parts.getOrDefault(log, new ShareFetchResponseData.PartitionData());
             judgeAnswers(log, answers, Errors.forCode(part.acknowledgeErrorCode()), asked, false);
             attempts.addAll(receive(log, part, asked));
             if (isFree(log, Errors.forCode(part.errorCode())) && isUndisturbedSince(asked)) {
-                requireEarlierTermsUndone(log, asked.term);
+                requireEarlierTermsUndone(log, asked);
                 group.fetched(log);
             }
         }
         check(attempts.size() <= maxRecords, "a fetch keeps its limit", attempts::toString);
-        check(attempts.size() == 1 || !attempts.contains(MAX_ATTEMPTS), "the last attempt is made alone", attempts::toString);
+        check(
+                attempts.size() == 1 || !attempts.contains(MAX_ATTEMPTS),
+                "the last attempt is made alone",
+                attempts::toString);
     }
 
     /** Returns whether there is no error. Kafka's client would end after one that it cannot retry. */
@@ -232,7 +279,11 @@ final class ShareConsumer {
                 ModelRecord record = log.records.get(offset);
                 WrittenRecord payload = found.get(offset);
                 check(
-                        record != null && (payload == null ? !record.isLive() : payload.equals(new WrittenRecord(record.payload.key(), record.payload.value()))),
+                        record != null
+                                && (payload == null
+                                        ? !record.isLive()
+                                        : payload.equals(
+                                                new WrittenRecord(record.payload.key(), record.payload.value()))),
                         "a job has its record",
                         () -> payload + ", expected " + record);
                 client.say("takes " + record + " in attempt " + range.deliveryCount());
@@ -246,6 +297,8 @@ final class ShareConsumer {
                     var lock = new Lock(record, job.receipt(), asked);
                     held.put(record, lock);
                     group.locks.add(lock);
+                } else {
+                    held.put(record, new Lock(record, 0, Moment.UNKNOWN));
                 }
             }
         }
@@ -256,11 +309,11 @@ final class ShareConsumer {
         return bytes == null ? null : UTF_8.decode(bytes).toString();
     }
 
-    /** No session survives its leader, so the next leader gives those records out again at once. */
-    private void requireEarlierTermsUndone(ModelLog log, long term) {
+    /** A session stays at its node, so a leader gives out again what the sessions at other nodes have got. */
+    private void requireEarlierTermsUndone(ModelLog log, Moment asked) {
         group.locks.removeIf(lock -> !isStillLocked(lock));
         group.locks.forEach(lock -> check(
-                !lock.record.log.equals(log) || lock.asked.term == term,
+                !lock.record.log.equals(log) || lock.asked.node.equals(asked.node),
                 "a new leader takes back the locks of share sessions",
                 lock::toString));
     }
@@ -269,15 +322,21 @@ final class ShareConsumer {
 
     /** @param strays whether to name an offset that this member does not hold, too */
     private void acknowledge(Map<ModelRecord, Answer> answers, boolean closes, boolean strays) throws Exception {
-        var topic = new ShareAcknowledgeRequestData.AcknowledgeTopic().setTopicId(connection.topicId(partitions.getFirst().id));
+        var topic = new ShareAcknowledgeRequestData.AcknowledgeTopic()
+                .setTopicId(connection.topicId(partitions.getFirst().id));
         for (ModelLog log : partitions) {
-            var partition = new ShareAcknowledgeRequestData.AcknowledgePartition().setPartitionIndex(partitions.indexOf(log));
+            var partition =
+                    new ShareAcknowledgeRequestData.AcknowledgePartition().setPartitionIndex(partitions.indexOf(log));
             NavigableMap<Long, List<Byte>> ranges = ranges(answers, log);
             if (strays) {
-                ranges.put(log.end + 1000, List.of((byte) 1));
+                ranges.put(log.end + 1000, List.of(Answer.ACCEPT.type));
             }
-            ranges.forEach((first, types) -> partition.acknowledgementBatches()
-                    .add(new ShareAcknowledgeRequestData.AcknowledgementBatch().setFirstOffset(first).setLastOffset(first + types.size() - 1).setAcknowledgeTypes(compact(types))));
+            ranges.forEach((first, types) -> partition
+                    .acknowledgementBatches()
+                    .add(new ShareAcknowledgeRequestData.AcknowledgementBatch()
+                            .setFirstOffset(first)
+                            .setLastOffset(first + types.size() - 1)
+                            .setAcknowledgeTypes(compact(types))));
             if (!ranges.isEmpty()) {
                 topic.partitions().add(partition);
             }
@@ -289,19 +348,34 @@ final class ShareConsumer {
                 .setIsRenewAck(answers.containsValue(Answer.RENEW));
         data.topics().add(topic);
         Moment asked = now();
-        client.say("acknowledges " + answers + (strays ? " and offsets that it does not hold" : "") + (closes ? " and ends its session" : ""));
-        if (!(exchange(new ShareAcknowledgeRequest(data, VERSION)).orElse(null) instanceof ShareAcknowledgeResponse response)) {
+        client.say("acknowledges " + answers + (strays ? " and offsets that it does not hold" : "")
+                + (closes ? " and ends its session" : ""));
+        if (!(exchange(new ShareAcknowledgeRequest(data, VERSION)).orElse(null)
+                instanceof ShareAcknowledgeResponse response)) {
             return;
         }
-        response.data().responses().forEach(each -> each.partitions()
-                .forEach(part -> judgeAnswers(partitions.get(part.partitionIndex()), answers, Errors.forCode(part.errorCode()), asked, strays)));
+        response.data()
+                .responses()
+                .forEach(each -> each.partitions()
+                        .forEach(part -> judgeAnswers(
+                                partitions.get(part.partitionIndex()),
+                                answers,
+                                Errors.forCode(part.errorCode()),
+                                asked,
+                                strays)));
         if (closes) {
-            boolean undisturbed = isUndisturbedSince(asked) && scene.group.leader().filter(connection.server.node()::equals).isPresent()
+            boolean undisturbed = isUndisturbedSince(asked)
+                    && scene.group
+                            .leader()
+                            .filter(connection.server.node()::equals)
+                            .isPresent()
                     && now().timeMs < asked.timeMs + 1000;
             Collection<Lock> locks = List.copyOf(held.values());
             // A release is all or nothing in each partition.
             check(
-                    !undisturbed || !locks.stream().allMatch(lock -> isUndisturbedSince(lock.asked) && lock.record.isLive()) || locks.stream().noneMatch(this::isStillLocked),
+                    !undisturbed
+                            || !locks.stream().allMatch(lock -> isUndisturbedSince(lock.asked) && lock.record.isLive())
+                            || locks.stream().noneMatch(this::isStillLocked),
                     "the end of a session releases its records",
                     locks::toString);
             disconnect();
@@ -311,12 +385,16 @@ final class ShareConsumer {
     /** Returns the types of adjacent offsets, by the first one. */
     private static NavigableMap<Long, List<Byte>> ranges(Map<ModelRecord, Answer> answers, ModelLog log) {
         NavigableMap<Long, List<Byte>> ranges = new TreeMap<>();
-        answers.keySet().stream().filter(record -> record.log.equals(log)).sorted(Comparator.comparingLong(record -> record.offset)).forEach(record -> {
-            if (ranges.isEmpty() || ranges.lastKey() + ranges.lastEntry().getValue().size() != record.offset) {
-                ranges.put(record.offset, new ArrayList<>());
-            }
-            ranges.lastEntry().getValue().add((byte) (answers.get(record).ordinal() + 1));
-        });
+        answers.keySet().stream()
+                .filter(record -> record.log.equals(log))
+                .sorted(Comparator.comparingLong(record -> record.offset))
+                .forEach(record -> {
+                    if (ranges.isEmpty()
+                            || ranges.lastKey() + ranges.lastEntry().getValue().size() != record.offset) {
+                        ranges.put(record.offset, new ArrayList<>());
+                    }
+                    ranges.lastEntry().getValue().add(answers.get(record).type);
+                });
         return ranges;
     }
 
@@ -324,8 +402,12 @@ final class ShareConsumer {
         return Set.copyOf(types).size() == 1 ? List.of(types.getFirst()) : types;
     }
 
-    private void judgeAnswers(ModelLog log, Map<ModelRecord, Answer> answers, Errors error, Moment asked, boolean strays) {
-        List<Lock> locks = answers.keySet().stream().filter(record -> record.log.equals(log)).map(held::remove).toList();
+    private void judgeAnswers(
+            ModelLog log, Map<ModelRecord, Answer> answers, Errors error, Moment asked, boolean strays) {
+        List<Lock> locks = answers.keySet().stream()
+                .filter(record -> record.log.equals(log))
+                .map(held::remove)
+                .toList();
         if (error == Errors.INVALID_RECORD_STATE) {
             check(
                     strays || locks.stream().anyMatch(lock -> !isUndisturbedSince(lock.asked) || !lock.record.isLive()),
@@ -335,8 +417,13 @@ final class ShareConsumer {
             check(!strays, "a member acknowledges only what it holds", () -> log.name);
             for (Lock lock : locks) {
                 Answer answer = answers.get(lock.record);
-                JobState job = jobOf(lock.record).filter(_ -> isUndisturbedSince(lock.asked)).orElse(null);
-                check(job == null || hasEffect(answer, lock, job, asked), "an acknowledgement takes effect", () -> answer + " of " + lock + " has left " + job);
+                JobState job = jobOf(lock.record)
+                        .filter(_ -> isUndisturbedSince(lock.asked))
+                        .orElse(null);
+                check(
+                        job == null || hasEffect(answer, lock, job, asked),
+                        "an acknowledgement takes effect",
+                        () -> answer + " of " + lock + " has left " + job);
                 if (answer == Answer.RENEW && job != null) {
                     held.putIfAbsent(lock.record, new Lock(lock.record, lock.receipt, asked));
                 }
@@ -349,9 +436,13 @@ final class ShareConsumer {
         boolean sameDelivery = job.receipt() == lock.receipt;
         return switch (answer) {
             case ACCEPT -> sameDelivery && job.ended() && !job.rejected();
-            case RELEASE -> !sameDelivery || (!job.locked() && !job.rejected() && (!job.ended() || job.attempts() == MAX_ATTEMPTS));
+            case RELEASE ->
+                !sameDelivery || (!job.locked() && !job.rejected() && (!job.ended() || job.attempts() == MAX_ATTEMPTS));
             case REJECT -> sameDelivery && job.rejected();
-            case RENEW -> sameDelivery && !job.ended() && (!job.locked() || job.dueMs() + model.clockSlackMs >= asked.timeMs + LOCK_MS);
+            case RENEW ->
+                sameDelivery
+                        && !job.ended()
+                        && (!job.locked() || job.dueMs() + model.clockSlackMs >= asked.timeMs + LOCK_MS);
         };
     }
 }

@@ -1,27 +1,29 @@
 package io.walnut.simulation.kafka;
 
-import io.walnut.simulation.workload.Activity;
-import java.util.ArrayList;
-import java.util.HashMap;
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import io.walnut.node.service.OffsetSpec;
+import io.walnut.node.service.QueueOperations;
+import io.walnut.node.service.TopicName;
 import io.walnut.simulation.model.KnownFault;
-import java.util.List;
-import java.util.Map;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.topic.ModelTopic;
-import io.walnut.node.service.OffsetSpec;
-import java.util.Optional;
-import java.util.OptionalLong;
-import io.walnut.wal.logs.QueueInfo;
-import io.walnut.node.service.QueueOperations;
-import java.util.random.RandomGenerator;
+import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
-import java.util.Set;
 import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.StateVersion;
-import static io.walnut.node.simulation.BrokenRule.check;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.random.RandomGenerator;
 
 /** The consumers of a share group, and the operator of its queues. See "Kafka's share groups" in docs/develop/queues.md. */
 public final class ShareGroup implements Activity {
@@ -52,14 +54,19 @@ public final class ShareGroup implements Activity {
         this.scene = scene;
         this.model = scene.model;
         var network = new KafkaNetwork(scene);
-        this.consumers = List.of(new ShareConsumer(network, this, "Share consumer 1"), new ShareConsumer(network, this, "Share consumer 2"));
+        this.consumers = List.of(
+                new ShareConsumer(network, this, "Share consumer 1"),
+                new ShareConsumer(network, this, "Share consumer 2"));
         this.operator = new SimulatedClient(scene, "The operator of the groups");
         this.coordinator = new StandInCoordinator(scene, operator, this::members);
         model.logs().stream().filter(this::hasQueue).forEach(log -> earliestStart.put(log, -1L));
     }
 
     private List<String> members() {
-        return consumers.stream().filter(ShareConsumer::hasSession).map(consumer -> consumer.client.name).toList();
+        return consumers.stream()
+                .filter(ShareConsumer::hasSession)
+                .map(consumer -> consumer.client.name)
+                .toList();
     }
 
     private boolean hasQueue(ModelLog log) {
@@ -68,7 +75,8 @@ public final class ShareGroup implements Activity {
 
     @Override
     public List<Event> events() {
-        List<Event> events = new ArrayList<>(List.of(operator.event(1, this::operate), operator.event(1, coordinator::work)));
+        List<Event> events =
+                new ArrayList<>(List.of(operator.event(1, this::operate), operator.event(1, coordinator::work)));
         consumers.forEach(consumer -> events.add(consumer.client.event(3, random -> {
             if (model.version() >= StateVersion.QUEUES) {
                 consumer.poll(random, Scene.pick(random, TOPICS));
@@ -89,9 +97,15 @@ public final class ShareGroup implements Activity {
         lettersSince.forEach((first, index) -> check(
                 !KnownFault.SHARE_GROUP_DROPS_JOBS_OF_NEW_PARTITIONS.isFixed()
                         || log.createdIndex < index
-                        || !new ModelTopic(scene.group, Scene.TOPIC).partitions().containsAll(List.of(first, log))
+                        || !new ModelTopic(scene.group, Scene.TOPIC)
+                                .partitions()
+                                .containsAll(List.of(first, log))
                         || !hasQueue(log)
-                        || model.queues.info(log, QUEUE, scene.scheduler.millis()).settings().deadLetterLog().equals(LETTERS),
+                        || model.queues
+                                .info(log, QUEUE, scene.scheduler.millis())
+                                .settings()
+                                .deadLetterLog()
+                                .equals(LETTERS),
                 "a new partition has the settings of its topic",
                 () -> "the share group drops the failed jobs of " + log.name));
     }
@@ -106,7 +120,12 @@ public final class ShareGroup implements Activity {
             remove(random, name);
             return;
         }
-        var changes = new QueueOperations.Changes(OptionalLong.empty(), OptionalLong.empty(), OptionalLong.empty(), OptionalLong.empty(), Optional.of(LETTERS));
+        var changes = new QueueOperations.Changes(
+                OptionalLong.empty(),
+                OptionalLong.empty(),
+                OptionalLong.empty(),
+                OptionalLong.empty(),
+                Optional.of(LETTERS));
         operator.say("gives the share group of " + name + " a dead-letter log");
         Reply<?> reply = coordinator.atLeader(random, (node, call) -> {
             model.logs().forEach(log -> earliestStart.put(log, -1L));
@@ -114,6 +133,13 @@ public final class ShareGroup implements Activity {
         });
         if (reply.ok()) {
             lettersSince.put(logs.getFirst(), model.index());
+            if (name.equals(Scene.TOPIC) && logs.size() == 2 && random.nextBoolean()) {
+                operator.say("adds a partition");
+                var _ = coordinator.atLeader(random, (node, call) -> {
+                    node.service().topics().grow(call, TopicName.of(name), 3);
+                    return true;
+                });
+            }
         }
     }
 

@@ -1,38 +1,39 @@
 package io.walnut.simulation.kafka;
 
+import static io.walnut.node.simulation.BrokenRule.check;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.AppendReceipt;
-import java.util.ArrayList;
-import io.walnut.wal.record.BatchWriter;
 import io.walnut.node.service.CallContext;
-import io.walnut.node.service.ServiceException.Code;
-import java.util.concurrent.CompletableFuture;
 import io.walnut.node.service.ConsumerGroup;
 import io.walnut.node.service.CoordinatorLog;
 import io.walnut.node.service.KafkaGroups;
-import java.util.List;
-import io.walnut.wal.logs.LogInfo;
-import java.util.Map;
+import io.walnut.node.service.OffsetSpec;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
-import java.util.Objects;
-import io.walnut.node.service.OffsetSpec;
-import java.util.Optional;
-import java.util.random.RandomGenerator;
 import io.walnut.simulation.model.ReadCheck;
-import io.walnut.node.batch.RecordPage;
+import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
-import io.walnut.node.service.ServiceException;
-import java.util.Set;
 import io.walnut.simulation.workload.SimulatedClient;
-import java.util.SortedMap;
+import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.StateVersion;
-import java.util.stream.Stream;
-import java.util.function.Supplier;
+import io.walnut.wal.record.BatchWriter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
 import java.util.TreeMap;
-import io.walnut.simulation.model.WrittenRecord;
-import static io.walnut.node.simulation.BrokenRule.check;
-import static java.nio.charset.StandardCharsets.UTF_8;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 
 /**
  * Takes the place of Kafka's group coordinator, which has real threads, and judges what the service layer does for a coordinator. It knows
@@ -94,7 +95,11 @@ final class StandInCoordinator implements KafkaGroups {
         long index = model.index();
         client.say((deletes ? "deletes" : "moves") + " the group " + name);
         record Seen(ConsumerGroup group, Boolean active) {}
-        Reply<Seen> seen = atLeader(random, (node, call) -> new Seen(node.service().groups().describe(call, name), node.service().groups().activity(call, Set.of(name)).get(name)));
+        Reply<Seen> seen = atLeader(
+                random,
+                (node, call) -> new Seen(
+                        node.service().groups().describe(call, name),
+                        node.service().groups().activity(call, Set.of(name)).get(name)));
         Reply<Boolean> change = atLeader(random, (node, call) -> {
             if (deletes) {
                 node.service().groups().delete(call, name);
@@ -109,11 +114,19 @@ final class StandInCoordinator implements KafkaGroups {
                     group.kind() == ConsumerGroup.Kind.KAFKA
                             && group.aliveMembers() == (hasMember ? 1 : 0)
                             && Objects.equals(seen.value().active, hasMember)
-                            && group.positions().stream().map(at -> List.of(at.log(), at.offset(), at.lag())).toList().equals(List.of(List.of(log.name, log.start, log.live().count())))
+                            && group.positions().stream()
+                                    .map(at -> List.of(at.log(), at.offset(), at.lag()))
+                                    .toList()
+                                    .equals(List.of(List.of(
+                                            log.name, log.start, log.live().count())))
                             && change.code() == (hasMember ? Code.REFUSED : null)
                             && (hasMember
                                     ? offsets.equals(Map.of(log.name, log.start))
-                                    : deletes ? offsets.isEmpty() : log.live().noneMatch(record -> record.offset >= offsets.get(log.name) != record.offset >= log.stableOffset())),
+                                    : deletes
+                                            ? offsets.isEmpty()
+                                            : log.live()
+                                                    .noneMatch(record -> record.offset >= offsets.get(log.name)
+                                                            != record.offset >= log.stableOffset())),
                     "a Kafka group is managed like any other",
                     () -> change + " has turned " + group + " into " + offsets);
         }
@@ -121,7 +134,9 @@ final class StandInCoordinator implements KafkaGroups {
 
     /** A new coordinator must find all that the earlier ones were acknowledged, and must shut them out. */
     private void takeOverLog(RandomGenerator random) throws Exception {
-        List<WrittenRecord> records = Stream.generate(() -> new WrittenRecord(null, scene.newValue())).limit(4).toList();
+        List<WrittenRecord> records = Stream.generate(() -> new WrittenRecord(null, scene.newValue()))
+                .limit(4)
+                .toList();
         var expected = new ReadCheck(model);
         client.say("takes over the log " + LOG);
         var _ = atLeader(random, (node, _) -> {
@@ -137,13 +152,18 @@ final class StandInCoordinator implements KafkaGroups {
                 var _ = fenced.append(batchOf(records.getFirst()));
             }
             // Two batches are in flight together, and the third begins another epoch.
-            List<CompletableFuture<AppendReceipt>> receipts = new ArrayList<>(List.of(log.append(batchOf(records.get(1))), log.append(batchOf(records.get(2)))));
+            List<CompletableFuture<AppendReceipt>> receipts =
+                    new ArrayList<>(List.of(log.append(batchOf(records.get(1))), log.append(batchOf(records.get(2)))));
             var _ = receipts.getLast().get();
             receipts.add(log.append(batchOf(records.get(3))));
             for (int i = 0; i < receipts.size(); i++) {
-                var _ = model.promises.acknowledged(LOG, receipts.get(i).get().firstOffset(), List.of(records.get(i + 1)));
+                var _ = model.promises.acknowledged(
+                        LOG, receipts.get(i).get().firstOffset(), List.of(records.get(i + 1)));
             }
-            check(!log.isFenced() || model.log(log.inherited().id()).writerEpoch > log.writerEpoch(), "only a later coordinator fences one", () -> LOG);
+            check(
+                    !log.isFenced() || model.log(log.inherited().id()).writerEpoch > log.writerEpoch(),
+                    "only a later coordinator fences one",
+                    () -> LOG);
             return true;
         });
     }
@@ -153,7 +173,9 @@ final class StandInCoordinator implements KafkaGroups {
         ModelLog known = model.log(inherited.id());
         expected.end(known, inherited.endOffset());
         check(
-                log.openTransactions().isEmpty() && log.countRecords(0, inherited.endOffset()) == known.records.headMap(inherited.endOffset()).size(),
+                log.openTransactions().isEmpty()
+                        && log.countRecords(0, inherited.endOffset())
+                                == known.records.headMap(inherited.endOffset()).size(),
                 "a coordinator inherits all records",
                 inherited::toString);
         for (long from = inherited.startOffset(); from < inherited.endOffset(); ) {
@@ -161,7 +183,10 @@ final class StandInCoordinator implements KafkaGroups {
             try {
                 RecordPage page = log.read(from, releases::add);
                 SortedMap<Long, WrittenRecord> found = new TreeMap<>();
-                page.runs().forEach(run -> found.put(run.baseOffset(), WrittenRecord.decode(run.bytes()).getFirst()));
+                page.runs()
+                        .forEach(run -> found.put(
+                                run.baseOffset(),
+                                WrittenRecord.decode(run.bytes()).getFirst()));
                 expected.page(known, from, page.nextOffset(), found);
                 from = page.nextOffset();
             } finally {
@@ -183,8 +208,10 @@ final class StandInCoordinator implements KafkaGroups {
 
     @Override
     public Optional<State> describe(CallContext call, String group) {
-        List<ConsumerGroup.Member> members = hasMember ? List.of(new ConsumerGroup.Member("member", true, "")) : List.of();
-        return Optional.of(new State(members, Map.copyOf(offsets), Map.of())).filter(_ -> list(call).containsKey(group));
+        List<ConsumerGroup.Member> members =
+                hasMember ? List.of(new ConsumerGroup.Member("member", true, "")) : List.of();
+        return Optional.of(new State(members, Map.copyOf(offsets), Map.of()))
+                .filter(_ -> list(call).containsKey(group));
     }
 
     @Override
@@ -193,7 +220,9 @@ final class StandInCoordinator implements KafkaGroups {
             return List.of();
         }
         reportedNoShareMember |= shareMembers.get().isEmpty();
-        return shareMembers.get().stream().map(name -> new ConsumerGroup.Member(name, true, "")).toList();
+        return shareMembers.get().stream()
+                .map(name -> new ConsumerGroup.Member(name, true, ""))
+                .toList();
     }
 
     @Override

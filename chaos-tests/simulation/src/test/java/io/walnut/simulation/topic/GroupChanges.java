@@ -1,23 +1,24 @@
 package io.walnut.simulation.topic;
 
-import io.walnut.node.service.ServiceException.Code;
-import io.walnut.wal.logs.command.Command;
+import static io.walnut.node.simulation.BrokenRule.check;
+
 import io.walnut.node.service.ConsumerGroup;
 import io.walnut.node.service.CursorUpdate;
 import io.walnut.node.service.GroupOperations;
-import java.util.List;
-import java.util.Map;
+import io.walnut.node.service.OffsetSpec;
+import io.walnut.node.service.ServiceException.Code;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
-import io.walnut.node.service.OffsetSpec;
-import java.util.Optional;
-import java.util.OptionalLong;
-import java.util.random.RandomGenerator;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
+import io.walnut.wal.logs.command.Command;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
-import static io.walnut.node.simulation.BrokenRule.check;
+import java.util.random.RandomGenerator;
 
 /** Moves and removes one group in a topic. See "Groups" and "Replaying dead letters" in docs/develop/consumers.md. */
 final class GroupChanges {
@@ -61,20 +62,25 @@ final class GroupChanges {
     /** By the names of the logs, which may also be behind a gap in the topic. */
     private Map<String, Long> positions() {
         Map<String, Long> positions = new TreeMap<>();
-        model.logs().stream().filter(log -> log.cursors.containsKey(GROUP)).forEach(log -> positions.put(log.name, log.cursors.get(GROUP)));
+        model.logs().stream()
+                .filter(log -> log.cursors.containsKey(GROUP))
+                .forEach(log -> positions.put(log.name, log.cursors.get(GROUP)));
         return positions;
     }
 
     private boolean exists() {
-        return !positions().isEmpty() || model.find(ROSTER).filter(log -> !log.cursors.isEmpty()).isPresent();
+        return !positions().isEmpty()
+                || model.find(ROSTER).filter(log -> !log.cursors.isEmpty()).isPresent();
     }
 
     private void commit(RandomGenerator random) throws Exception {
         long behind = random.nextLong(3);
         Map<String, Long> expected = positions();
         topic.logs().forEach(log -> expected.put(log.name, ModelTopic.offsetOfLast(log, behind)));
-        if (calls.expect(null, "sets its cursor " + behind + " records before the end", (service, call) -> service.cursors()
-                .commit(call, topic.name(), GROUP, new OffsetSpec.Last(behind)))) {
+        if (calls.expect(
+                null,
+                "sets its cursor " + behind + " records before the end",
+                (service, call) -> service.cursors().commit(call, topic.name(), GROUP, new OffsetSpec.Last(behind)))) {
             calls.requireEffect(positions().equals(expected));
         }
     }
@@ -83,7 +89,9 @@ final class GroupChanges {
         Map<String, Long> before = positions();
         String only = Scene.pick(random, List.of("", topic.name(), Scene.pick(random, topic.logs()).name));
         List<ModelLog> logs = only.isEmpty()
-                ? before.keySet().stream().map(name -> model.find(name).orElseThrow()).toList()
+                ? before.keySet().stream()
+                        .map(name -> model.find(name).orElseThrow())
+                        .toList()
                 : new ModelTopic(scene.group, only).logs();
         boolean exact = random.nextInt(3) == 0;
         boolean dryRun = random.nextInt(3) == 0;
@@ -91,7 +99,8 @@ final class GroupChanges {
         List<GroupOperations.Move> expected = logs.stream()
                 .map(log -> {
                     long to = exact ? number : ModelTopic.offsetOfLast(log, number);
-                    OptionalLong from = before.containsKey(log.name) ? OptionalLong.of(before.get(log.name)) : OptionalLong.empty();
+                    OptionalLong from =
+                            before.containsKey(log.name) ? OptionalLong.of(before.get(log.name)) : OptionalLong.empty();
                     return new GroupOperations.Move(log.name, from, to, ModelTopic.recordsFrom(log, to));
                 })
                 .toList();
@@ -111,34 +120,46 @@ final class GroupChanges {
         if (logs.size() != 1) {
             return logs.isEmpty() ? null : Code.INVALID_ARGUMENT;
         }
-        return offset > logs.getFirst().end ? Code.OFFSET_BEYOND_END : offset < logs.getFirst().start ? Code.OFFSET_TRIMMED : null;
+        return offset > logs.getFirst().end
+                ? Code.OFFSET_BEYOND_END
+                : offset < logs.getFirst().start ? Code.OFFSET_TRIMMED : null;
     }
 
     private void remove(RandomGenerator random) throws Exception {
         Map<String, Long> others = positions();
         topic.logs().forEach(log -> others.remove(log.name));
         if (random.nextBoolean()) {
-            if (calls.expect(null, "removes its cursor from the topic", (service, call) -> service.cursors().remove(call, topic.name(), GROUP))) {
+            if (calls.expect(
+                    null,
+                    "removes its cursor from the topic",
+                    (service, call) -> service.cursors().remove(call, topic.name(), GROUP))) {
                 calls.requireEffect(positions().equals(others));
             }
-        } else if (calls.expect(null, "deletes its group", (service, call) -> service.groups().delete(call, GROUP))) {
+        } else if (calls.expect(
+                null, "deletes its group", (service, call) -> service.groups().delete(call, GROUP))) {
             calls.requireEffect(!exists());
         }
     }
 
     /** Copies the record at the cursor to the end of a partition. The move of the cursor makes a repeat harmless. */
     private void replay(RandomGenerator random) throws Exception {
-        ModelLog log = model.find(Scene.pick(random, List.copyOf(positions().keySet()))).orElseThrow();
+        ModelLog log = model.find(Scene.pick(random, List.copyOf(positions().keySet())))
+                .orElseThrow();
         ModelLog target = Scene.pick(random, topic.logs());
         long offset = log.cursors.get(GROUP);
         long end = target.end;
         var move = new CursorUpdate(log.name, GROUP, offset + 1, OptionalLong.of(offset), Command.NO_EPOCH);
-        PredictedCalls.Change copy = (service, call) -> service.copies().copy(call, log.name, offset, List.of(), target.name, move);
+        PredictedCalls.Change copy =
+                (service, call) -> service.copies().copy(call, log.name, offset, List.of(), target.name, move);
         Code refusal = offset < log.start ? Code.OFFSET_TRIMMED : offset >= log.end ? Code.OFFSET_BEYOND_END : null;
         if (calls.expect(refusal, "replays offset " + offset + " of " + log.name + " to " + target.name, copy)) {
             calls.expect(Code.CURSOR_MOVED, "repeats that request", copy);
             calls.requireEffect(target.end == end + 1
-                    && target.records.get(end).payload.value().equals(log.records.get(offset).payload.value())
+                    && target.records
+                            .get(end)
+                            .payload
+                            .value()
+                            .equals(log.records.get(offset).payload.value())
                     && log.cursors.get(GROUP) == offset + 1);
         }
     }
@@ -156,7 +177,10 @@ final class GroupChanges {
         }
         boolean deletes = random.nextBoolean();
         record Seen(ConsumerGroup group, Map<String, Boolean> activity) {}
-        Optional<Seen> seen = calls.expect(null, (service, call) -> new Seen(service.groups().describe(call, GROUP), service.groups().activity(call, Set.of(GROUP))));
+        Optional<Seen> seen = calls.expect(
+                null,
+                (service, call) -> new Seen(
+                        service.groups().describe(call, GROUP), service.groups().activity(call, Set.of(GROUP))));
         Reply<Boolean> change = calls.owner().call((node, call) -> {
             if (deletes) {
                 node.service().groups().delete(call, GROUP);
@@ -168,7 +192,9 @@ final class GroupChanges {
         check(
                 scene.scheduler.millis() + model.clockSlackMs >= beganMs + LEASE_MS
                         || ((!change.isFinal() || change.code() == Code.REFUSED)
-                                && seen.stream().allMatch(each -> each.group.aliveMembers() == 1 && each.activity.equals(Map.of(GROUP, true)))),
+                                && seen.stream()
+                                        .allMatch(each -> each.group.aliveMembers() == 1
+                                                && each.activity.equals(Map.of(GROUP, true)))),
                 "a live member keeps its group in place",
                 () -> change + " with " + seen);
     }

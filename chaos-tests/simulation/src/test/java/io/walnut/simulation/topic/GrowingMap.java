@@ -1,36 +1,36 @@
 package io.walnut.simulation.topic;
 
-import io.walnut.simulation.workload.Activity;
-import java.util.ArrayList;
-import io.walnut.wal.record.BatchWriter;
-import io.walnut.node.service.ServiceException.Code;
-import java.time.Duration;
-import java.util.HashMap;
-import io.walnut.simulation.model.KnownFault;
-import java.util.List;
-import java.util.Map;
-import io.walnut.simulation.model.Model;
-import io.walnut.simulation.model.ModelLog;
-import io.walnut.simulation.model.ModelRecord;
-import io.walnut.node.service.NewBatch;
-import java.util.Optional;
-import java.util.OptionalLong;
-import java.util.random.RandomGenerator;
-import io.walnut.simulation.workload.Reply;
-import io.walnut.simulation.workload.Scene;
-import java.util.Set;
-import io.walnut.wal.logs.LogPolicy.Setting;
-import io.walnut.simulation.workload.SimulatedClient;
-import io.walnut.wal.logs.StateVersion;
-import java.util.stream.Stream;
-import io.walnut.node.service.TopicName;
-import org.apache.kafka.common.utils.Utils;
-import io.walnut.simulation.model.WrittenRecord;
 import static io.walnut.node.simulation.BrokenRule.check;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.walnut.node.service.NewBatch;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.TopicName;
+import io.walnut.simulation.model.KnownFault;
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.topic.TopicWriter.Append;
 import io.walnut.simulation.topic.TopicWriter.Stored;
+import io.walnut.simulation.workload.Activity;
+import io.walnut.simulation.workload.Reply;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.record.BatchWriter;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+import org.apache.kafka.common.utils.Utils;
 
 /**
  * A program that uses a compacted topic as a map, through the service layer and through the Java client, while an operator adds
@@ -39,7 +39,7 @@ import io.walnut.simulation.topic.TopicWriter.Stored;
 public final class GrowingMap implements Activity {
     public static final String TOPIC = "m";
     private static final List<String> KEYS = List.of("ann", "bob", "eve");
-    private static final int MAX_PARTITIONS = 6;
+    private static final int MAX_PARTITIONS = 5;
 
     private final Scene scene;
     private final Model model;
@@ -66,7 +66,7 @@ public final class GrowingMap implements Activity {
         long acknowledgedIndex = ModelRecord.NEVER;
     }
 
-    /** The operator has fenced all these partitions. */
+    /** All these partitions have been fenced. */
     private record Fence(long epoch, List<ModelLog> partitions) {}
 
     public GrowingMap(Scene scene) {
@@ -92,15 +92,17 @@ public final class GrowingMap implements Activity {
         for (int left = 1 + random.nextInt(4); left > 0 && !topic.partitions().isEmpty(); left--) {
             TopicWriter writer = Scene.pick(random, writers);
             String key = Scene.pick(random, KEYS);
-            switch (random.nextInt(16)) {
-                case 0, 1, 2, 3, 4 -> write(random, writer, mayAddId(random, writer, Append.of(newRecords(random), epoch())));
+            switch (random.nextInt(17)) {
+                case 0, 1, 2, 3, 4 ->
+                    write(random, writer, mayAddId(random, writer, Append.of(newRecords(random), epoch())));
                 case 5, 6 -> repeat(random, writer);
                 case 7, 8, 9 -> compareAndSet(random, writer, key);
                 case 10 -> appendAtEnd(random, writer, key);
                 case 11 -> appendInOldEpoch(random, writer, key);
                 case 12 -> putElsewhere(random, key);
-                case 13 -> grow(random, user);
-                default -> {}
+                case 13, 14 -> writeAcrossGrowth(random, key);
+                case 15 -> appendWithVagueCondition(random, writer, key);
+                default -> repeatAfterGrowth(random, writer);
             }
             if (random.nextBoolean()) {
                 get(random, Scene.pick(random, writers), key);
@@ -131,7 +133,11 @@ public final class GrowingMap implements Activity {
         return Stream.generate(() -> switch (random.nextInt(10)) {
                     case 0, 1, 2 -> record(Scene.pick(random, KEYS), null, BatchWriter.FOR_EVER);
                     case 3 -> put(null);
-                    case 4 -> record(Scene.pick(random, KEYS), scene.newValue(), Scene.anyDuration(random).toMillis());
+                    case 4 ->
+                        record(
+                                Scene.pick(random, KEYS),
+                                scene.newValue(),
+                                Scene.anyDuration(random).toMillis());
                     default -> put(Scene.pick(random, KEYS));
                 })
                 .limit(random.nextBoolean() ? 1 : 2 + random.nextInt(2))
@@ -148,15 +154,26 @@ public final class GrowingMap implements Activity {
     }
 
     private long epoch() {
-        return topic.partitions().stream().mapToLong(log -> log.writerEpoch).max().orElse(0);
+        return topic.partitions().stream()
+                .mapToLong(log -> log.writerEpoch)
+                .max()
+                .orElse(0);
     }
 
     private Append mayAddId(RandomGenerator random, TopicWriter writer, Append append) {
-        return random.nextInt(3) > 0 ? append : append.withId(scene.newValue(), !writer.equals(java) && random.nextInt(3) == 0);
+        boolean likeWebHook = !writer.equals(java)
+                && append.conditionKey() == null
+                && append.records().size() == 1
+                && append.records().getFirst().value() != null;
+        return random.nextInt(3) > 0 ? append : append.withId(scene.newValue(), likeWebHook && random.nextBoolean());
     }
 
     /** Makes a new append. The reply is empty if it says nothing about the conditions. */
-    private Optional<Reply<List<Stored>>> write(RandomGenerator random, TopicWriter writer, Append append) throws InterruptedException {
+    private Optional<Reply<List<Stored>>> write(RandomGenerator random, TopicWriter writer, Append append)
+            throws InterruptedException {
+        if (topic.partitions().isEmpty()) {
+            return Optional.empty();
+        }
         var first = new FirstAttempt();
         first.append = append;
         first.partitionZero = topic.partitions().getFirst();
@@ -170,7 +187,8 @@ public final class GrowingMap implements Activity {
                 .forEach(record -> model.promises.whenAppended(record, copy -> requireFirstCopy(first, copy)));
         long knownIndex = writer.knowsIndex();
         var write = new KeyMap.Write(model.index());
-        boolean knowsOnlyOne = writer.equals(java) && topic.sizesSince(knownIndex).contains(1);
+        boolean knowsOnlyOne =
+                writer.equals(java) && topic.sizesSince(knownIndex).contains(1);
         write.partial = knowsOnlyOne || !writer.isAtomic(append);
         map.sending(append.records(), write);
 
@@ -181,10 +199,14 @@ public final class GrowingMap implements Activity {
                 write.partial = knowsOnlyOne;
                 requireStored(append, reply.value());
                 requireRouted(append, topic.sizesSince(knownIndex));
-                append.records().stream().filter(record -> record.value() == null).forEach(map::requireDeleted);
+                append.records().stream()
+                        .filter(record -> record.value() == null)
+                        .forEach(map::requireDeleted);
             } else if (!reply.inDoubt()) {
                 repeatable.remove(first);
-                model.promises.refused(append.records().stream().filter(record -> record.value() != null).toList());
+                model.promises.refused(append.records().stream()
+                        .filter(record -> record.value() != null)
+                        .toList());
             }
             check(
                     reply.ok()
@@ -199,14 +221,18 @@ public final class GrowingMap implements Activity {
     }
 
     /** The reply is empty after an error that faults cause, if the topic was deleted, and if a newer epoch has come meanwhile. */
-    private Optional<Reply<List<Stored>>> send(RandomGenerator random, TopicWriter writer, Append append) throws InterruptedException {
+    private Optional<Reply<List<Stored>>> send(RandomGenerator random, TopicWriter writer, Append append)
+            throws InterruptedException {
         long knownIndex = writer.knowsIndex();
         long epoch = epoch();
         user.say("appends " + append + " through " + writer);
         Reply<List<Stored>> reply = writer.append(random, append);
         user.say("gets " + (reply.ok() ? reply.value() : reply.code()));
         check(!scene.calm || reply.isFinal(), "old clients work after a quiet week", reply::toString);
-        boolean sameTopic = topic.partitionsAt(knownIndex).stream().findFirst().filter(ModelLog::exists).isPresent();
+        boolean sameTopic = topic.partitionsAt(knownIndex).stream()
+                .findFirst()
+                .filter(ModelLog::exists)
+                .isPresent();
         if (!reply.isFinal() || !sameTopic || (reply.code() == Code.FENCED && epoch() > epoch)) {
             return Optional.empty();
         }
@@ -236,7 +262,9 @@ public final class GrowingMap implements Activity {
                     payload.key() == null
                             || payload.key().equals(append.conditionKey())
                             || copies(payload).stream()
-                                    .anyMatch(copy -> sizes.stream().anyMatch(size -> size > 0 && copy.log.name.equals(home(payload.key(), size)))),
+                                    .anyMatch(copy -> sizes.stream()
+                                            .anyMatch(size ->
+                                                    size > 0 && copy.log.name.equals(home(payload.key(), size)))),
                     "a key goes where Kafka's producer puts it",
                     () -> copies(payload) + " with one of the sizes " + sizes);
         }
@@ -246,20 +274,36 @@ public final class GrowingMap implements Activity {
         return topic.partition(Utils.toPositive(Utils.murmur2(key.getBytes(UTF_8))) % size);
     }
 
+    /** The Java client goes on with the number of partitions that it has cached. */
+    private void writeAcrossGrowth(RandomGenerator random, String key) throws InterruptedException {
+        write(random, java, Append.of(List.of(put(key)), epoch()));
+        grow(random, user);
+        write(random, writers.getLast(), Append.of(List.of(put(key)), epoch()));
+        write(
+                random,
+                java,
+                Append.of(List.of(random.nextBoolean() ? put(key) : record(key, null, BatchWriter.FOR_EVER)), epoch()));
+    }
+
     /** As librdkafka does, with its other partitioner. */
     private void putElsewhere(RandomGenerator random, String key) throws InterruptedException {
         ModelLog log = Scene.pick(random, topic.partitions());
         WrittenRecord record = put(key);
-        NewBatch batch = NewBatch.of(log.name, WrittenRecord.encode(List.of(record)), 1, "").withConditions(OptionalLong.empty(), epoch());
+        NewBatch batch = NewBatch.of(log.name, WrittenRecord.encode(List.of(record)), 1, "")
+                .withConditions(OptionalLong.empty(), epoch());
         user.say("appends " + record + " to " + log.name);
-        var _ = Reply.call(user, 1, (node, call) -> node.service().appends().append(call, batch).get());
+        var _ = Reply.call(
+                user,
+                1,
+                (node, call) -> node.service().appends().append(call, batch).get());
     }
 
     // ---- Idempotency keys
 
     private boolean isInWindow(FirstAttempt first) {
         return first.partitionZero.exists()
-                && scene.scheduler.millis() + model.clockSlackMs < first.beganMs + Duration.ofDays(1).toMillis();
+                && scene.scheduler.millis() + model.clockSlackMs
+                        < first.beganMs + Duration.ofDays(1).toMillis();
     }
 
     private void requireFirstCopy(FirstAttempt first, ModelRecord copy) {
@@ -273,10 +317,16 @@ public final class GrowingMap implements Activity {
     /** Each partition keeps its own idempotency keys, so the leader has to guess where the first attempt went. */
     private boolean mayMissRepeat(FirstAttempt first) {
         String key = first.append.conditionKey();
+        List<WrittenRecord> records = first.append.records();
         return !KnownFault.IDEMPOTENCY_KEYS_ARE_PER_PARTITION.isFixed()
                 && (topic.grewBetween(first.beganIndex, first.acknowledgedIndex)
                         || (topic.grewBetween(first.beganIndex, model.index()) && topic.grewTwiceAtOneTime())
-                        || (key != null && isSpread(key)));
+                        || (key != null && isSpread(key))
+                        // The copies of a delete depend on the state, and with them the batch that each partition
+                        // compares.
+                        || (records.size() > 1
+                                && records.stream()
+                                        .anyMatch(record -> record.value() == null && isSpread(record.key()))));
     }
 
     private boolean isSpread(String key) {
@@ -292,14 +342,20 @@ public final class GrowingMap implements Activity {
         TopicWriter writer = first.append.anyRecords() ? writers.getLast() : chosen;
         boolean acknowledged = first.acknowledgedIndex != ModelRecord.NEVER;
         boolean same = !acknowledged || random.nextInt(3) > 0;
-        List<WrittenRecord> records =
-                same ? first.append.records() : first.append.records().stream().map(record -> put(record.key())).toList();
+        List<WrittenRecord> records = same
+                ? first.append.records()
+                : first.append.records().stream()
+                        .map(record -> put(record.key()))
+                        .toList();
         long before = countCopies(records);
-        Reply<List<Stored>> reply = send(random, writer, first.append.with(records, epoch())).orElse(null);
+        Reply<List<Stored>> reply =
+                send(random, writer, first.append.with(records, epoch())).orElse(null);
         if (reply == null || !acknowledged || !isInWindow(first) || mayMissRepeat(first)) {
             return;
         }
-        if (!same && !KnownFault.IDEMPOTENCY_KEYS_ARE_PER_PARTITION.isFixed() && !first.append.anyRecords()
+        if (!same
+                && !KnownFault.IDEMPOTENCY_KEYS_ARE_PER_PARTITION.isFixed()
+                && !first.append.anyRecords()
                 && topic.grewBetween(first.beganIndex, model.index())) {
             return;
         }
@@ -315,6 +371,13 @@ public final class GrowingMap implements Activity {
         }
     }
 
+    private void repeatAfterGrowth(RandomGenerator random, TopicWriter writer) throws InterruptedException {
+        repeatable.clear();
+        write(random, writer, Append.of(newRecords(random), epoch()).withId(scene.newValue(), false));
+        grow(random, user);
+        repeat(random, Scene.pick(random, writers));
+    }
+
     private long countCopies(List<WrittenRecord> records) {
         return records.stream().mapToLong(record -> copies(record).size()).sum();
     }
@@ -326,12 +389,11 @@ public final class GrowingMap implements Activity {
         if (random.nextBoolean()) {
             get(random, writer, key);
         }
-        if (topic.partitions().isEmpty()) {
-            return;
-        }
         KeyMap.Found expected = seen.getOrDefault(key, Optional.empty()).orElse(null);
-        List<WrittenRecord> records = random.nextInt(4) == 0 ? List.of(put(Scene.pick(random, KEYS)), put(key)) : List.of(put(key));
-        Append append = mayAddId(random, writer, Append.of(records, epoch()).ifKeyAt(key, expected == null ? -1 : expected.offset()));
+        List<WrittenRecord> records =
+                random.nextInt(4) == 0 ? List.of(put(Scene.pick(random, KEYS)), put(key)) : List.of(put(key));
+        Append append = mayAddId(
+                random, writer, Append.of(records, epoch()).ifKeyAt(key, expected == null ? -1 : expected.offset()));
         long index = model.index();
         long beganMs = scene.scheduler.millis();
         List<ModelRecord> before = map.counting(key);
@@ -340,7 +402,11 @@ public final class GrowingMap implements Activity {
         boolean wasPresent = before.stream().anyMatch(record -> map.mayBePresent(record, beganMs));
         Reply<List<Stored>> reply = write(random, writer, append).orElse(null);
         ModelRecord last = before.isEmpty() ? null : before.getFirst();
-        if (reply == null || tied || before.size() > 1 || changedSince(index, key, records) || (wasPresent && last.payload.expires() && map.mayBeAbsent(last))) {
+        if (reply == null
+                || tied
+                || before.size() > 1
+                || changedSince(index, key, records)
+                || (wasPresent && last.payload.expires() && map.mayBeAbsent(last))) {
             return;
         }
         boolean holds = expected == null ? !wasPresent : wasPresent && KeyMap.isAt(last, expected);
@@ -361,7 +427,9 @@ public final class GrowingMap implements Activity {
         return !partition.equals(last.log.name)
                 && model.find(partition).stream()
                         .flatMap(ModelLog::live)
-                        .anyMatch(record -> key.equals(record.payload.key()) && record.offset >= last.offset && record.appendedIndex <= last.appendedIndex);
+                        .anyMatch(record -> key.equals(record.payload.key())
+                                && record.offset >= last.offset
+                                && record.appendedIndex <= last.appendedIndex);
     }
 
     /** Returns whether a record of a key, other than the given ones, has been appended or removed after an index. */
@@ -381,22 +449,50 @@ public final class GrowingMap implements Activity {
         String second = random.nextInt(3) == 0 ? Scene.pick(random, KEYS) : key;
         List<WrittenRecord> records = key.equals(second) ? List.of(put(key)) : List.of(put(key), put(second));
         write(random, writer, Append.of(records, epoch()).ifEndsAt(expected))
-                .filter(reply -> topic.sizesSince(knownIndex).size() == 1 && log.end == end + (reply.ok() ? records.size() : 0))
+                .filter(reply ->
+                        topic.sizesSince(knownIndex).size() == 1 && log.end == end + (reply.ok() ? records.size() : 0))
                 .ifPresent(reply -> check(
-                        reply.code() == (!home(second, size).equals(log.name) ? Code.INVALID_ARGUMENT : expected == end ? null : Code.OFFSET_MISMATCH),
-                        "an expected offset applies to the partition of the key",
+                        reply.code()
+                                == (!home(second, size).equals(log.name)
+                                        ? Code.INVALID_ARGUMENT
+                                        : expected == end ? null : Code.OFFSET_MISMATCH),
+                        "a condition applies to the partition of its key",
                         () -> reply + " while " + log.name + " ends at " + end));
     }
 
+    /** Neither condition can be checked in the partition of a record without a key. */
+    private void appendWithVagueCondition(RandomGenerator random, TopicWriter writer, String key)
+            throws InterruptedException {
+        long knownIndex = writer.knowsIndex();
+        Append append = Append.of(List.of(put(null)), epoch());
+        boolean onKey =
+                random.nextBoolean() && (!writer.equals(java) || KnownFault.CLIENT_CHECKS_A_KEY_ELSEWHERE.isFixed());
+        write(random, writer, onKey ? append.ifKeyAt(key, -1) : append.ifEndsAt(0))
+                .filter(reply -> !topic.sizesSince(knownIndex).contains(1) && reply.code() != Code.REFUSED)
+                .ifPresent(reply -> check(
+                        reply.code() == Code.INVALID_ARGUMENT,
+                        "a condition applies to the partition of its key",
+                        reply::toString));
+    }
+
     private void appendInOldEpoch(RandomGenerator random, TopicWriter writer, String key) throws InterruptedException {
+        if (fence == null || !fence.partitions.getFirst().exists() || random.nextBoolean()) {
+            fence(user, topic.partitions(), epoch() + 1);
+            if (random.nextBoolean()) {
+                grow(random, user); // the next append in the new epoch would fence a new partition, too
+            }
+        }
         Fence known = fence;
         if (known != null && known.partitions.getFirst().exists()) {
             WrittenRecord record = put(key);
-            model.promises.whenAppended(record, copy -> check(
-                    !known.partitions.getFirst().exists()
-                            || (!KnownFault.NEW_PARTITION_IS_NOT_FENCED.isFixed() && !known.partitions.contains(copy.log)),
-                    "a fenced writer stays out of the topic",
-                    copy::toString));
+            model.promises.whenAppended(
+                    record,
+                    copy -> check(
+                            !known.partitions.getFirst().exists()
+                                    || (!KnownFault.NEW_PARTITION_IS_NOT_FENCED.isFixed()
+                                            && !known.partitions.contains(copy.log)),
+                            "a fenced writer stays out of the topic",
+                            copy::toString));
             write(random, writer, Append.of(List.of(record), known.epoch - 1));
         }
     }
@@ -409,19 +505,13 @@ public final class GrowingMap implements Activity {
             return;
         }
         switch (random.nextInt(10)) {
-            case 0 -> {
-                operator.say("deletes the topic " + TOPIC);
-                var _ = Reply.call(operator, 1, (node, call) -> {
-                    node.service().topics().deletePartitions(call, TOPIC, partitions.getFirst().id);
-                    return true;
-                });
-            }
-            case 1, 2 -> fence(partitions, epoch() + 1);
-            case 3, 4, 5 -> grow(random, operator);
+            case 0, 1 -> fence(operator, partitions, epoch() + 1);
+            case 2, 3, 4 -> grow(random, operator);
             default -> {
                 operator.say("compacts the topic " + TOPIC);
                 for (ModelLog log : partitions) {
-                    var _ = Reply.call(operator, 1, (node, call) -> node.service().logs().compact(call, log.name, log.id));
+                    var _ = Reply.call(
+                            operator, 1, (node, call) -> node.service().logs().compact(call, log.name, log.id));
                 }
             }
         }
@@ -432,8 +522,9 @@ public final class GrowingMap implements Activity {
         if (model.version() < StateVersion.SERIES) {
             return false;
         }
-        int size = 1 + random.nextInt(3);
-        var settings = Map.of(Setting.COMPACT_BY_KEY, 1L, Setting.KEEP_DELETES_MS, Scene.pick(random, List.of(1L, 2000L, 0L)));
+        int size = 1 + random.nextInt(2);
+        var settings =
+                Map.of(Setting.COMPACT_BY_KEY, 1L, Setting.KEEP_DELETES_MS, Scene.pick(random, List.of(1L, 2000L, 0L)));
         long requestId = random.nextLong();
         client.say("creates the topic " + TOPIC + " with " + size + " partitions");
         return Reply.call(client, 2, (node, call) -> {
@@ -443,9 +534,17 @@ public final class GrowingMap implements Activity {
                 .ok();
     }
 
+    /** A topic that is large enough is sometimes deleted instead, so that a run sees small ones grow again. */
     private void grow(RandomGenerator random, SimulatedClient client) throws InterruptedException {
-        int size = topic.partitions().size() + 1 + random.nextInt(4) / 3;
-        if (size <= MAX_PARTITIONS) {
+        List<ModelLog> partitions = topic.partitions();
+        int size = partitions.size() + 1 + random.nextInt(4) / 3;
+        if (size > MAX_PARTITIONS && random.nextInt(3) == 0) {
+            client.say("deletes the topic " + TOPIC);
+            var _ = Reply.call(client, 1, (node, call) -> {
+                node.service().topics().deletePartitions(call, TOPIC, partitions.getFirst().id);
+                return true;
+            });
+        } else if (size <= MAX_PARTITIONS) {
             client.say("grows the topic " + TOPIC + " to " + size + " partitions");
             var _ = Reply.call(client, 2, (node, call) -> {
                 node.service().topics().grow(call, TopicName.of(TOPIC), size);
@@ -454,10 +553,11 @@ public final class GrowingMap implements Activity {
         }
     }
 
-    private void fence(List<ModelLog> partitions, long epoch) throws InterruptedException {
-        operator.say("fences each partition of " + TOPIC + " with epoch " + epoch);
+    private void fence(SimulatedClient client, List<ModelLog> partitions, long epoch) throws InterruptedException {
+        client.say("fences each partition of " + TOPIC + " with epoch " + epoch);
         for (ModelLog log : partitions) {
-            if (!Reply.call(operator, 2, (node, call) -> node.service().logs().fence(call, log.name, log.id, epoch)).ok()) {
+            if (!Reply.call(client, 2, (node, call) -> node.service().logs().fence(call, log.name, log.id, epoch))
+                    .ok()) {
                 return;
             }
         }

@@ -1,45 +1,45 @@
 package io.walnut.simulation.topic;
 
-import io.walnut.protocol.v1.AppendResponse;
-import io.walnut.protocol.v1.AppendStreamResponse;
+import static io.walnut.node.simulation.BrokenRule.check;
+
 import io.grpc.Attributes;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.ClientStreamTracer;
-import io.walnut.protocol.v1.ClusterServiceGrpc;
-import java.util.concurrent.CompletableFuture;
 import io.grpc.ConnectivityState;
-import java.util.EnumSet;
-import java.util.concurrent.Executor;
-import java.util.HashMap;
-import io.walnut.protocol.v1.LogServiceGrpc;
 import io.grpc.ManagedChannel;
-import java.util.Map;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.walnut.client.SimulatedWalnut;
+import io.walnut.client.Walnut;
+import io.walnut.node.grpc.SocketlessServer;
+import io.walnut.node.service.ServiceException;
+import io.walnut.protocol.v1.AppendResponse;
+import io.walnut.protocol.v1.AppendStreamResponse;
+import io.walnut.protocol.v1.ClusterServiceGrpc;
+import io.walnut.protocol.v1.ErrorCode;
+import io.walnut.protocol.v1.LogServiceGrpc;
+import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.simulation.workload.SimulatedClient;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.random.RandomGenerator;
-import io.walnut.simulation.workload.Scene;
-import io.walnut.node.service.ServiceException;
 import java.util.Set;
-import io.walnut.simulation.workload.SimulatedClient;
-import io.walnut.simulation.cluster.SimulatedNode;
-import io.walnut.client.SimulatedWalnut;
-import io.walnut.node.grpc.SocketlessServer;
-import io.grpc.Status;
-import java.util.concurrent.TimeUnit;
 import java.util.TreeMap;
-import io.walnut.client.Walnut;
-import static io.walnut.node.simulation.BrokenRule.check;
-
-import io.walnut.protocol.v1.ErrorCode;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.random.RandomGenerator;
 
 /** Connects a Java client to the gRPC handlers of the nodes. It loses answers, and delivers requests after their client has given up. */
 final class GrpcNetwork {
     private static final String PORT = ":7420";
-    private static final Set<ErrorCode> NEVER_EXPECTED =
-            EnumSet.of(ErrorCode.ERROR_CODE_INTERNAL, ErrorCode.ERROR_CODE_NODE_FAILED, ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH);
+    private static final Set<ErrorCode> NEVER_EXPECTED = EnumSet.of(
+            ErrorCode.ERROR_CODE_INTERNAL, ErrorCode.ERROR_CODE_NODE_FAILED, ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH);
 
     private final Scene scene;
     private final SimulatedClient client;
@@ -67,7 +67,8 @@ final class GrpcNetwork {
             unanswered.run();
         } else {
             scene.holdBack(() -> {
-                scene.scheduler.say("A late " + method.getBareMethodName() + " of " + client.name + " reaches " + node.id + ".");
+                scene.scheduler.say(
+                        "A late " + method.getBareMethodName() + " of " + client.name + " reaches " + node.id + ".");
                 unanswered.run();
             });
         }
@@ -77,11 +78,14 @@ final class GrpcNetwork {
 
     private SocketlessServer.Answer deliver(SimulatedNode node, MethodDescriptor<?, ?> method, Object request) {
         try {
-            SocketlessServer.Answer answer = client.callAt(node, (running, call) -> servers.computeIfAbsent(
-                            running, _ -> new SocketlessServer(running.service(), id -> id + PORT))
-                    .serve(method, request, call));
+            SocketlessServer.Answer answer = client.callAt(
+                    node,
+                    (running, call) -> servers.computeIfAbsent(
+                                    running, _ -> new SocketlessServer(running.service(), id -> id + PORT))
+                            .serve(method, request, call));
             check(
-                    answer.error() == null || !NEVER_EXPECTED.contains(answer.error().getCode()),
+                    answer.error() == null
+                            || !NEVER_EXPECTED.contains(answer.error().getCode()),
                     "a sound node does not fail",
                     () -> answer.error().getMessage());
             return answer;
@@ -139,21 +143,26 @@ final class GrpcNetwork {
             if (answer.response() instanceof AppendResponse response) {
                 respond(AppendStreamResponse.newBuilder().setOk(response).build());
             } else if (answer.error() != null) {
-                respond(AppendStreamResponse.newBuilder().setError(answer.error()).build());
+                respond(AppendStreamResponse.newBuilder()
+                        .setError(answer.error())
+                        .build());
             } else {
                 close(answer);
             }
         }
 
         private void inTurn(Runnable step) {
-            turn = turn.thenRunAsync(() -> {
-                if (!closed) {
-                    step.run();
-                }
-            }, client.environment::startVirtual).exceptionally(failure -> {
-                scene.scheduler.fail(failure.getCause());
-                return null;
-            });
+            turn = turn.thenRunAsync(
+                            () -> {
+                                if (!closed) {
+                                    step.run();
+                                }
+                            },
+                            client.environment::startVirtual)
+                    .exceptionally(failure -> {
+                        scene.scheduler.fail(failure.getCause());
+                        return null;
+                    });
         }
 
         @SuppressWarnings("unchecked") // the response is that of this method

@@ -1,30 +1,30 @@
 package io.walnut.simulation.topic;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.walnut.client.AppendCondition;
 import io.walnut.client.Appended;
-import java.util.ArrayDeque;
-import io.walnut.wal.record.BatchWriter;
-import java.nio.ByteBuffer;
-import io.walnut.node.service.ServiceException.Code;
-import java.util.Deque;
-import java.time.Duration;
-import java.time.Instant;
-import java.util.stream.IntStream;
-import java.util.List;
 import io.walnut.client.LogAppend;
-import java.util.Optional;
 import io.walnut.client.PartitionedLog;
-import java.util.random.RandomGenerator;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.wal.record.BatchWriter;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Optional;
 import java.util.function.Supplier;
-import io.walnut.client.Walnut;
-import io.walnut.client.WalnutException;
-import io.walnut.simulation.model.WrittenRecord;
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import io.walnut.client.Record;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
 
 /** Uses the real {@link PartitionedLog}, which routes by a number of partitions that it has cached. */
 final class JavaWriter implements TopicWriter {
@@ -48,12 +48,15 @@ final class JavaWriter implements TopicWriter {
 
     @Override
     public Reply<List<Stored>> append(RandomGenerator random, Append append) {
-        List<Record> records = append.records().stream().map(JavaWriter::toClient).toList();
+        List<Record> records =
+                append.records().stream().map(JavaWriter::toClient).toList();
         var condition = new AppendCondition(
                 append.endsAt().orElse(-1),
                 append.epoch(),
                 append.id(),
-                append.conditionKey() == null ? null : ByteBuffer.wrap(append.conditionKey().getBytes(UTF_8)),
+                append.conditionKey() == null
+                        ? null
+                        : ByteBuffer.wrap(append.conditionKey().getBytes(UTF_8)),
                 append.keyOffset());
         return call(() -> {
             if (records.size() == 1) {
@@ -61,14 +64,19 @@ final class JavaWriter implements TopicWriter {
             }
             List<LogAppend> parts = topic.split(condition, records);
             List<Appended> answers = walnut.appendAll(parts);
-            return IntStream.range(0, parts.size()).mapToObj(i -> stored(parts.get(i).log(), answers.get(i))).toList();
+            return IntStream.range(0, parts.size())
+                    .mapToObj(i -> stored(parts.get(i).log(), answers.get(i)))
+                    .toList();
         });
     }
 
     @Override
     public Reply<Optional<KeyMap.Found>> get(RandomGenerator random, String key) {
         return call(() -> topic.get(key.getBytes(UTF_8))
-                .map(found -> new KeyMap.Found(found.log(), found.record().offset(), fromClient(found.record().record()))));
+                .map(found -> new KeyMap.Found(
+                        found.log(),
+                        found.record().offset(),
+                        fromClient(found.record().record()))));
     }
 
     private <T> Reply<T> call(Supplier<T> call) {
@@ -116,7 +124,8 @@ final class JavaWriter implements TopicWriter {
                 ? Record.delete(written.key().getBytes(UTF_8))
                 : written.key() == null
                         ? Record.of(written.value().getBytes(UTF_8))
-                        : Record.of(written.key().getBytes(UTF_8), written.value().getBytes(UTF_8));
+                        : Record.of(
+                                written.key().getBytes(UTF_8), written.value().getBytes(UTF_8));
         record = record.withTime(Instant.ofEpochMilli(written.eventMs()));
         return written.expires() ? record.withTimeToLive(Duration.ofMillis(written.timeToLiveMs())) : record;
     }

@@ -1,19 +1,20 @@
 package io.walnut.simulation.topic;
 
+import static io.walnut.node.simulation.BrokenRule.check;
+
 import io.walnut.node.service.ServiceException.Code;
-import java.util.HashMap;
+import io.walnut.node.service.TopicRouter;
 import io.walnut.simulation.model.KnownFault;
-import java.util.List;
-import java.util.Map;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
-import java.util.Optional;
+import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
-import io.walnut.node.service.TopicRouter;
-import io.walnut.simulation.model.WrittenRecord;
-import static io.walnut.node.simulation.BrokenRule.check;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 
 /**
  * Through its name, a topic's keys are one map: the last write of a key counts, in whichever partition it is, and also after a compaction
@@ -30,7 +31,10 @@ public final class KeyMap {
     /** The answer to a get. */
     public record Found(String log, long offset, WrittenRecord record) {
         public static Found of(TopicRouter.Found found) {
-            return new Found(found.log(), found.record().baseOffset(), WrittenRecord.decode(found.record().bytes()).getFirst());
+            return new Found(
+                    found.log(),
+                    found.record().baseOffset(),
+                    WrittenRecord.decode(found.record().bytes()).getFirst());
         }
     }
 
@@ -84,11 +88,15 @@ public final class KeyMap {
     }
 
     static boolean isAt(ModelRecord record, Found found) {
-        return record.log.name.equals(found.log) && record.offset == found.offset && record.payload.equals(found.record);
+        return record.log.name.equals(found.log)
+                && record.offset == found.offset
+                && record.payload.equals(found.record);
     }
 
     boolean mayBeAbsent(ModelRecord record) {
-        return !record.isLive() || record.payload.value() == null || record.expiresMs() - model.clockSlackMs <= scene.scheduler.millis();
+        return !record.isLive()
+                || record.payload.value() == null
+                || record.expiresMs() - model.clockSlackMs <= scene.scheduler.millis();
     }
 
     boolean mayBePresent(ModelRecord record, long sinceMs) {
@@ -97,7 +105,9 @@ public final class KeyMap {
 
     /** Includes removed records. */
     List<ModelRecord> lastOfEachPartition(String key, long index) {
-        return topic.partitions().stream().flatMap(log -> log.newest(key, index).stream()).toList();
+        return topic.partitions().stream()
+                .flatMap(log -> log.newest(key, index).stream())
+                .toList();
     }
 
     /** Returns the last write of a key, and the earlier ones that an exception lets count instead. */
@@ -114,7 +124,9 @@ public final class KeyMap {
             return one.appendedIndex > other.appendedIndex;
         }
         Write write = writes.get(one.payload);
-        return write != null && write.equals(writes.get(other.payload)) && one.payload.eventMs() > other.payload.eventMs();
+        return write != null
+                && write.equals(writes.get(other.payload))
+                && one.payload.eventMs() > other.payload.eventMs();
     }
 
     private boolean hides(ModelRecord newer, ModelRecord older) {
@@ -132,14 +144,17 @@ public final class KeyMap {
     }
 
     private static boolean mustReach(Write delete, ModelRecord value) {
-        return KnownFault.DELETE_MISSES_A_PARTITION.isFixed() || (!delete.partial && value.visibleIndex <= delete.beganIndex);
+        return KnownFault.DELETE_MISSES_A_PARTITION.isFixed()
+                || (!delete.partial && value.visibleIndex <= delete.beganIndex);
     }
 
     private boolean hasTie(List<ModelRecord> lasts) {
         List<ModelRecord> live = lasts.stream().filter(ModelRecord::isLive).toList();
         return live.stream()
                 .anyMatch(newer -> live.stream()
-                        .anyMatch(older -> !older.equals(newer) && older.appendedIndex <= newer.appendedIndex && areTied(older, newer)));
+                        .anyMatch(older -> !older.equals(newer)
+                                && older.appendedIndex <= newer.appendedIndex
+                                && areTied(older, newer)));
     }
 
     boolean hasTie(String key) {

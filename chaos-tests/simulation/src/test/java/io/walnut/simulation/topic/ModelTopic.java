@@ -1,18 +1,18 @@
 package io.walnut.simulation.topic;
 
-import java.nio.ByteBuffer;
-import java.util.stream.Collectors;
-import io.walnut.wal.logs.command.Command;
-import java.util.List;
-import java.util.stream.LongStream;
-import io.walnut.wal.logs.MalformedException;
+import io.walnut.simulation.cluster.ScriptedGroup;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
+import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.command.Command;
+import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.Optional;
-import io.walnut.simulation.cluster.ScriptedGroup;
 import java.util.Set;
-import java.util.stream.Stream;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 /** What a name stands for in the model. See "Names" in docs/develop/partitions.md. */
 public record ModelTopic(ScriptedGroup group, String name) {
@@ -20,7 +20,8 @@ public record ModelTopic(ScriptedGroup group, String name) {
     public static Optional<String> of(ScriptedGroup group, String log, long index) {
         return Optional.of(log.replaceFirst("/\\d+$", ""))
                 .filter(topic -> group.model.named(topic).noneMatch(other -> other.existsAt(index)))
-                .filter(topic -> new ModelTopic(group, topic).partitionsAt(index).stream().anyMatch(each -> each.name.equals(log)));
+                .filter(topic -> new ModelTopic(group, topic)
+                        .partitionsAt(index).stream().anyMatch(each -> each.name.equals(log)));
     }
 
     public String partition(int number) {
@@ -30,7 +31,10 @@ public record ModelTopic(ScriptedGroup group, String name) {
     /** Returns the numbered logs up to the first gap, after the entry with an index. */
     public List<ModelLog> partitionsAt(long index) {
         return Stream.iterate(0, number -> number + 1)
-                .map(number -> group.model.named(partition(number)).filter(log -> log.existsAt(index)).findAny())
+                .map(number -> group.model
+                        .named(partition(number))
+                        .filter(log -> log.existsAt(index))
+                        .findAny())
                 .takeWhile(Optional::isPresent)
                 .map(Optional::get)
                 .toList();
@@ -47,7 +51,11 @@ public record ModelTopic(ScriptedGroup group, String name) {
 
     /** Returns each number of partitions that the topic has had since an index. */
     Set<Integer> sizesSince(long index) {
-        return Stream.concat(Stream.of(index), group.model.allLogs().stream().map(log -> log.createdIndex).filter(created -> created > index))
+        return Stream.concat(
+                        Stream.of(index),
+                        group.model.allLogs().stream()
+                                .map(log -> log.createdIndex)
+                                .filter(created -> created > index))
                 .map(each -> partitionsAt(each).size())
                 .collect(Collectors.toCollection(TreeSet::new));
     }
@@ -64,7 +72,8 @@ public record ModelTopic(ScriptedGroup group, String name) {
 
     /** Returns whether the leader has set the cluster's time back after an index. */
     boolean wasRewoundAfter(long index) {
-        return LongStream.rangeClosed(index + 1, group.commitIndex()).anyMatch(each -> command(each) instanceof Command.Rewind);
+        return LongStream.rangeClosed(index + 1, group.commitIndex())
+                .anyMatch(each -> command(each) instanceof Command.Rewind);
     }
 
     /** Returns whether two additions of partitions have the same timestamp. */
@@ -94,8 +103,11 @@ public record ModelTopic(ScriptedGroup group, String name) {
     /** Returns the offset of the last readable records of a log, or its start. */
     static long offsetOfLast(ModelLog log, long count) {
         long stable = log.stableOffset();
-        List<ModelRecord> readable = log.live().filter(record -> record.offset < stable).toList();
-        return count == 0 ? stable : count > readable.size() ? log.start : readable.get(readable.size() - (int) count).offset;
+        List<ModelRecord> readable =
+                log.live().filter(record -> record.offset < stable).toList();
+        return count == 0
+                ? stable
+                : count > readable.size() ? log.start : readable.get(readable.size() - (int) count).offset;
     }
 
     static long recordsFrom(ModelLog log, long offset) {

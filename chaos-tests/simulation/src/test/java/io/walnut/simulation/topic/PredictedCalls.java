@@ -1,14 +1,15 @@
 package io.walnut.simulation.topic;
 
+import static io.walnut.node.simulation.BrokenRule.check;
+
 import io.walnut.node.service.CallContext;
-import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.service.NodeService;
-import java.util.Optional;
-import io.walnut.simulation.workload.Reply;
 import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.SimulatedClient;
 import io.walnut.simulation.workload.SoleOwner;
-import static io.walnut.node.simulation.BrokenRule.check;
+import java.util.Optional;
 
 /** Makes calls whose answer is known beforehand. */
 record PredictedCalls(SimulatedClient client, SoleOwner owner) {

@@ -1,29 +1,31 @@
 package io.walnut.simulation.topic;
 
-import io.walnut.simulation.workload.Activity;
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import io.walnut.node.service.Consistency;
+import io.walnut.node.service.NewBatch;
+import io.walnut.node.service.OffsetSpec;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.TopicName;
+import io.walnut.node.service.WebHook;
+import io.walnut.simulation.model.KnownFault;
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.simulation.workload.Activity;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.simulation.workload.SoleOwner;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import java.util.EnumMap;
-import java.util.stream.IntStream;
-import io.walnut.simulation.model.KnownFault;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import io.walnut.simulation.model.Model;
-import io.walnut.simulation.model.ModelLog;
-import io.walnut.node.service.NewBatch;
-import io.walnut.node.service.OffsetSpec;
 import java.util.random.RandomGenerator;
-import io.walnut.simulation.workload.Scene;
-import io.walnut.wal.logs.LogPolicy.Setting;
-import io.walnut.simulation.workload.SimulatedClient;
-import io.walnut.simulation.workload.SoleOwner;
-import io.walnut.wal.logs.StateVersion;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import io.walnut.node.service.TopicName;
-import io.walnut.node.service.WebHook;
-import io.walnut.simulation.model.WrittenRecord;
-import static io.walnut.node.simulation.BrokenRule.check;
 
 /**
  * Turns one name into a log, a topic or numbered logs, and changes them as a whole. Nobody else touches them, so each call has exactly one
@@ -32,9 +34,11 @@ import static io.walnut.node.simulation.BrokenRule.check;
 public final class TopicChanges implements Activity {
     static final String NAME = "n";
     private static final TopicName TOPIC = TopicName.of(NAME);
+    private static final int LARGE = 32;
 
     /** With the values that are used here, none of these removes a record. */
-    private static final List<Setting> SETTINGS = List.of(Setting.MAX_RECORDS, Setting.MAX_BYTES, Setting.MAX_RECORD_BYTES, Setting.KEEP_DELETES_MS);
+    private static final List<Setting> SETTINGS =
+            List.of(Setting.MAX_RECORDS, Setting.MAX_BYTES, Setting.MAX_RECORD_BYTES, Setting.KEEP_DELETES_MS);
 
     private final Scene scene;
     private final Model model;
@@ -67,7 +71,7 @@ public final class TopicChanges implements Activity {
 
     private void change(RandomGenerator random) throws Exception {
         for (int left = 6; left > 0 && model.version() >= StateVersion.TOPIC_DECLARATIONS; left--) {
-            owner.awaitEarlierCalls();
+            deleteLargeTopic();
             switch (random.nextInt(topic.logs().isEmpty() ? 7 : 20)) {
                 case 0, 1, 2 -> createTopic(random);
                 case 3, 4 -> createLog(random);
@@ -91,16 +95,56 @@ public final class TopicChanges implements Activity {
         return model.find(log).isPresent();
     }
 
+    /** A node caches the size of a large topic. */
+    private void useLargeTopic() throws Exception {
+        calls.expect(
+                null,
+                "creates a large topic",
+                (service, call) -> service.topics().create(call, NAME, LARGE, Map.of(), 0));
+        for (int size = LARGE + 1; size <= LARGE + 2; size++) {
+            int count = size;
+            if (calls.expect(
+                    null, "grows it", (service, call) -> service.topics().grow(call, TOPIC, count))) {
+                calls.expect(null, (service, call) -> service.topics().resolve(call, NAME, Consistency.LOCAL))
+                        .ifPresent(found -> requireEffect(found.partitions() == count));
+            }
+        }
+        deleteLargeTopic();
+    }
+
+    private void deleteLargeTopic() throws Exception {
+        owner.awaitEarlierCalls();
+        if (topic.partitions().size() >= LARGE) {
+            calls.expect(
+                    null,
+                    "deletes the large topic",
+                    (service, call) -> service.topics().delete(call, TOPIC));
+        }
+    }
+
+    @Override
+    public void afterQuietWeek(RandomGenerator random) {
+        client.start(random, _ -> deleteLargeTopic());
+    }
+
     private void createTopic(RandomGenerator random) throws Exception {
+        if (random.nextInt(10) == 0 && model.logs().stream().noneMatch(log -> isOwn(log.name))) {
+            useLargeTopic();
+            return;
+        }
         int count = random.nextInt(4);
         Map<Setting, Long> settings = anySettings(random);
         long requestId = random.nextLong();
         Code refusal = count == 0
                 ? Code.INVALID_ARGUMENT
-                : exists(NAME) || IntStream.rangeClosed(0, count).anyMatch(number -> exists(topic.partition(number))) ? Code.LOG_EXISTS : null;
-        PredictedCalls.Change create = (service, call) -> service.topics().create(call, NAME, count, settings, requestId);
+                : exists(NAME) || IntStream.rangeClosed(0, count).anyMatch(number -> exists(topic.partition(number)))
+                        ? Code.LOG_EXISTS
+                        : null;
+        PredictedCalls.Change create =
+                (service, call) -> service.topics().create(call, NAME, count, settings, requestId);
         if (calls.expect(refusal, "creates the topic with " + count + " partitions and " + settings, create)) {
-            requireEffect(topic.partitions().size() == count && topic.partitions().stream().allMatch(log -> has(log, settings)));
+            requireEffect(topic.partitions().size() == count
+                    && topic.partitions().stream().allMatch(log -> has(log, settings)));
             String state = owner.state();
             calls.expect(null, "repeats that request", create);
             requireEffect(state.equals(owner.state()));
@@ -108,11 +152,15 @@ public final class TopicChanges implements Activity {
     }
 
     private void createLog(RandomGenerator random) throws Exception {
-        int number = random.nextInt(-1, 4);
+        int number = random.nextBoolean()
+                ? random.nextInt(-1, 4)
+                : Math.min(4, topic.partitions().size() + random.nextInt(2));
         String name = number < 0 ? NAME : topic.partition(number);
         List<ModelLog> partitions = topic.partitions();
         boolean declared = topic.isDeclared();
-        boolean refused = number < 0 ? !partitions.isEmpty() : (number == 0 && exists(NAME)) || (declared && number > partitions.size());
+        boolean refused = number < 0
+                ? !partitions.isEmpty()
+                : (number == 0 && exists(NAME)) || (declared && number > partitions.size());
         long requestId = random.nextLong();
         if (calls.expect(
                 exists(name) ? Code.LOG_EXISTS : refused ? Code.REFUSED : null,
@@ -120,7 +168,9 @@ public final class TopicChanges implements Activity {
                 (service, call) -> service.logs().create(call, name, Map.of(), false, requestId))) {
             requireEffect(exists(name));
             check(
-                    !declared || !KnownFault.ADDED_PARTITION_LACKS_THE_SETTINGS.isFixed() || has(model.find(name).orElseThrow(), settingsOf(partitions.getFirst())),
+                    !declared
+                            || !KnownFault.ADDED_PARTITION_LACKS_THE_SETTINGS.isFixed()
+                            || has(model.find(name).orElseThrow(), settingsOf(partitions.getFirst())),
                     "a new partition has the settings of its topic",
                     () -> name);
         }
@@ -135,12 +185,23 @@ public final class TopicChanges implements Activity {
         } else if (count < before.size()) {
             refusal = Code.INVALID_ARGUMENT;
         } else {
-            refusal = count > before.size() && IntStream.rangeClosed(before.size(), count).anyMatch(number -> exists(topic.partition(number))) ? Code.LOG_EXISTS : null;
+            refusal = count > before.size()
+                            && IntStream.rangeClosed(before.size(), count)
+                                    .anyMatch(number -> exists(topic.partition(number)))
+                    ? Code.LOG_EXISTS
+                    : null;
         }
-        if (calls.expect(refusal, "grows the topic to " + count, (service, call) -> service.topics().grow(call, TOPIC, count))) {
+        if (calls.expect(
+                refusal,
+                "grows the topic to " + count,
+                (service, call) -> service.topics().grow(call, TOPIC, count))) {
             requireEffect(topic.partitions().size() == count);
-            topic.partitions().subList(before.size(), count).forEach(log -> check(
-                    has(log, settingsOf(before.getFirst())), "a new partition has the settings of its topic", () -> log.name));
+            topic.partitions()
+                    .subList(before.size(), count)
+                    .forEach(log -> check(
+                            has(log, settingsOf(before.getFirst())),
+                            "a new partition has the settings of its topic",
+                            () -> log.name));
         }
     }
 
@@ -174,7 +235,8 @@ public final class TopicChanges implements Activity {
                         service.topics().delete(call, new TopicName(NAME, false, id));
                     }
                 })) {
-            requireEffect(logs.stream().noneMatch(ModelLog::exists) && model.logs().stream().filter(log -> isOwn(log.name)).count() == others);
+            requireEffect(logs.stream().noneMatch(ModelLog::exists)
+                    && model.logs().stream().filter(log -> isOwn(log.name)).count() == others);
         }
     }
 
@@ -185,23 +247,34 @@ public final class TopicChanges implements Activity {
         Map<ModelLog, Map<Setting, Long>> expected = new LinkedHashMap<>();
         topic.logs().forEach(log -> expected.put(log, settingsOf(log)));
         logs.forEach(log -> expected.get(log).putAll(changes));
-        if (calls.expect(null, "alters " + name + " to " + changes, (service, call) -> service.topics().alter(call, TopicName.of(name), changes, WebHook.NONE))) {
+        if (calls.expect(
+                null,
+                "alters " + name + " to " + changes,
+                (service, call) -> service.topics().alter(call, TopicName.of(name), changes, WebHook.NONE))) {
             expected.forEach((log, settings) -> requireEffect(has(log, settings)));
         }
     }
 
     private void append(RandomGenerator random) throws Exception {
-        List<WrittenRecord> records = List.of(new WrittenRecord(Scene.anyKey(random), scene.newValue()), new WrittenRecord(null, scene.newValue()));
+        List<WrittenRecord> records = List.of(
+                new WrittenRecord(Scene.anyKey(random), scene.newValue()), new WrittenRecord(null, scene.newValue()));
         NewBatch batch = NewBatch.of(NAME, WrittenRecord.encode(records), records.size(), "");
-        if (calls.expect(null, "appends " + records, (service, call) -> service.router().append(call, batch))) {
-            records.forEach(record -> requireEffect(model.promises.copies(record).size() == 1));
+        if (calls.expect(
+                null, "appends " + records, (service, call) -> service.router().append(call, batch))) {
+            records.forEach(
+                    record -> requireEffect(model.promises.copies(record).size() == 1));
         }
     }
 
     private void trim(RandomGenerator random) throws Exception {
         long kept = random.nextLong(3);
-        List<Long> expected = topic.logs().stream().map(log -> ModelTopic.offsetOfLast(log, kept)).toList();
-        if (calls.expect(null, "trims all but " + kept + " records of each partition", (service, call) -> service.topics().trim(call, TOPIC, new OffsetSpec.Last(kept)))) {
+        List<Long> expected = topic.logs().stream()
+                .map(log -> ModelTopic.offsetOfLast(log, kept))
+                .toList();
+        if (calls.expect(
+                null,
+                "trims all but " + kept + " records of each partition",
+                (service, call) -> service.topics().trim(call, TOPIC, new OffsetSpec.Last(kept)))) {
             requireEffect(topic.logs().stream().map(log -> log.start).toList().equals(expected));
         }
     }

@@ -1,50 +1,58 @@
 package io.walnut.simulation.topic;
 
-import io.walnut.simulation.workload.Activity;
-import java.util.ArrayList;
-import java.util.function.BooleanSupplier;
-import io.walnut.node.service.ServiceException.Code;
-import java.util.stream.Collectors;
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import io.walnut.node.security.Scope;
 import io.walnut.node.service.Consistency;
 import io.walnut.node.service.ConsumerGroup;
-import java.util.EnumMap;
-import java.util.EnumSet;
-import java.util.List;
-import java.util.Locale;
+import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.LogDescription;
-import io.walnut.wal.logs.LogInfo;
 import io.walnut.node.service.LogOffset;
-import io.walnut.wal.logs.command.LogSeries;
-import java.util.Map;
-import io.walnut.simulation.model.Model;
-import io.walnut.simulation.model.ModelLog;
 import io.walnut.node.service.OffsetSpec;
-import java.util.Optional;
-import java.util.function.Predicate;
-import java.util.random.RandomGenerator;
-import io.walnut.simulation.workload.Reply;
-import io.walnut.simulation.workload.Scene;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.service.ServiceOperation;
-import java.util.Set;
-import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.node.service.SettingValues;
-import io.walnut.simulation.workload.SimulatedClient;
-import io.walnut.simulation.cluster.SimulatedNode;
-import java.util.stream.Stream;
 import io.walnut.node.service.TopicDescription;
 import io.walnut.node.service.TopicName;
 import io.walnut.node.service.TopicOperations;
 import io.walnut.node.service.TopicSummary;
+import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.workload.Activity;
+import io.walnut.simulation.workload.Reply;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.command.LogSeries;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
-import static io.walnut.node.simulation.BrokenRule.check;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Describes and lists topics, cursors and groups. An answer must equal the model, unless an entry was committed during the call. */
 public final class TopicViews implements Activity {
-    private static final List<String> NAMES = List.of(Scene.TOPIC, Scene.TOPIC, GrowingMap.TOPIC, TopicChanges.NAME, "a");
+    private static final List<String> NAMES =
+            List.of(Scene.TOPIC, Scene.TOPIC, GrowingMap.TOPIC, TopicChanges.NAME, "a");
     private static final Consistency NOW = Consistency.LINEARIZABLE;
 
     /** "Every interface then reports the setting that keeps the fewest records." */
-    private static final Set<Setting> LIMITS = EnumSet.of(Setting.MAX_AGE_MS, Setting.MAX_RECORDS, Setting.MAX_BYTES, Setting.COMPACT_BY_KEY);
+    private static final Set<Setting> LIMITS =
+            EnumSet.of(Setting.MAX_AGE_MS, Setting.MAX_RECORDS, Setting.MAX_BYTES, Setting.COMPACT_BY_KEY);
 
     private final Scene scene;
     private final Model model;
@@ -74,22 +82,28 @@ public final class TopicViews implements Activity {
         findOffsets(random, node, topic);
         describeCursor(random, node, topic);
         list(random, node);
+        listCatalog(random, node);
         listGroups(random);
     }
 
     /** Returns the answer if it can be judged. The call must fail with LOG_NOT_FOUND exactly if its subject is missing. */
-    private <T> Optional<T> ask(SimulatedNode node, BooleanSupplier exists, SimulatedClient.Request<T> request) throws InterruptedException {
+    private <T> Optional<T> ask(SimulatedNode node, BooleanSupplier exists, SimulatedClient.Request<T> request)
+            throws InterruptedException {
         long index = model.index();
         Reply<T> reply = Reply.callAt(client, node, request);
         check(!scene.calm || reply.isFinal(), "old clients work after a quiet week", reply::toString);
         if (!reply.isFinal() || index != model.index()) {
             return Optional.empty();
         }
-        check(reply.code() == (exists.getAsBoolean() ? null : Code.LOG_NOT_FOUND), "each error has a reason", reply::toString);
+        check(
+                reply.code() == (exists.getAsBoolean() ? null : Code.LOG_NOT_FOUND),
+                "each error has a reason",
+                reply::toString);
         return Optional.ofNullable(reply.value());
     }
 
-    private <T> Optional<T> ask(SimulatedNode node, ModelTopic topic, SimulatedClient.Request<T> request) throws InterruptedException {
+    private <T> Optional<T> ask(SimulatedNode node, ModelTopic topic, SimulatedClient.Request<T> request)
+            throws InterruptedException {
         return ask(node, () -> !topic.logs().isEmpty(), request);
     }
 
@@ -115,17 +129,30 @@ public final class TopicViews implements Activity {
                     judge(found.topic.summary(), topic);
                     same(
                             rule,
-                            found.topic.logs().stream().map(log -> List.of(log.id(), log.startOffset(), log.endOffset())).toList(),
-                            logs.stream().map(log -> List.of(log.id, log.start, log.end)).toList());
+                            found.topic.logs().stream()
+                                    .map(log -> List.of(log.id(), log.startOffset(), log.endOffset()))
+                                    .toList(),
+                            logs.stream()
+                                    .map(log -> List.of(log.id, log.start, log.end))
+                                    .toList());
                     same(
                             rule,
-                            List.of(found.topic.bytes(), found.topic.summary().createdMs(), found.topic.summary().lastAppendMs()),
                             List.of(
-                                    found.logs.stream().mapToLong(log -> log.details().bytes()).sum(),
+                                    found.topic.bytes(),
+                                    found.topic.summary().createdMs(),
+                                    found.topic.summary().lastAppendMs()),
+                            List.of(
+                                    found.logs.stream()
+                                            .mapToLong(log -> log.details().bytes())
+                                            .sum(),
                                     found.topic.logs().getFirst().createdMs(),
-                                    found.topic.logs().stream().mapToLong(LogInfo::lastAppendMs).max().orElseThrow()));
+                                    found.topic.logs().stream()
+                                            .mapToLong(LogInfo::lastAppendMs)
+                                            .max()
+                                            .orElseThrow()));
                     Map<String, Long> lags = new TreeMap<>();
-                    logs.forEach(log -> log.cursors.forEach((cursor, offset) -> lags.merge(cursor, ModelTopic.recordsFrom(log, offset), Long::sum)));
+                    logs.forEach(log -> log.cursors.forEach(
+                            (cursor, offset) -> lags.merge(cursor, ModelTopic.recordsFrom(log, offset), Long::sum)));
                     same(rule, found.topic.lagByGroup(), lags);
                     same(rule, found.topic.settings(), settingsOf(logs));
                 });
@@ -135,7 +162,12 @@ public final class TopicViews implements Activity {
         List<ModelLog> logs = topic.logs();
         same(
                 "a topic's description sums up its partitions",
-                List.of(summary.name(), summary.firstLogId(), summary.partitions(), summary.records(), summary.sealed()),
+                List.of(
+                        summary.name(),
+                        summary.firstLogId(),
+                        summary.partitions(),
+                        summary.records(),
+                        summary.sealed()),
                 List.of(
                         topic.name(),
                         logs.getFirst().id,
@@ -151,10 +183,18 @@ public final class TopicViews implements Activity {
             values.put(
                     setting,
                     LIMITS.contains(setting)
-                            ? logs.stream().mapToLong(log -> log.setting(setting)).filter(limit -> limit > 0).min().orElse(0)
+                            ? logs.stream()
+                                    .mapToLong(log -> log.setting(setting))
+                                    .filter(limit -> limit > 0)
+                                    .min()
+                                    .orElse(0)
                             : logs.getFirst().setting(setting));
             boolean defaultsToDay = setting == Setting.KEEP_DELETES_MS || setting == Setting.IDEMPOTENCY_WINDOW_MS;
-            if (logs.stream().map(log -> defaultsToDay ? log.settingOrDay(setting) : log.setting(setting)).distinct().count() > 1) {
+            if (logs.stream()
+                            .map(log -> defaultsToDay ? log.settingOrDay(setting) : log.setting(setting))
+                            .distinct()
+                            .count()
+                    > 1) {
                 differing.add(setting);
             }
         }
@@ -187,33 +227,54 @@ public final class TopicViews implements Activity {
             ModelLog log = model.log(each.log().id());
             long stable = log.stableOffset();
             long expected = byTime
-                    ? log.live().filter(record -> record.appendedMs >= timeMs).mapToLong(record -> record.offset).findFirst().orElse(stable)
+                    ? log.live()
+                            .filter(record -> record.appendedMs >= timeMs)
+                            .mapToLong(record -> record.offset)
+                            .findFirst()
+                            .orElse(stable)
                     : ModelTopic.offsetOfLast(log, count);
             check(
                     each.offset() >= log.start
                             && each.offset() <= stable
                             // Any offset of a gap will do.
-                            && (ModelTopic.recordsFrom(log, each.offset()) == ModelTopic.recordsFrom(log, Math.min(expected, stable))
+                            && (ModelTopic.recordsFrom(log, each.offset())
+                                            == ModelTopic.recordsFrom(log, Math.min(expected, stable))
                                     || (byTime && topic.wasRewoundAfter(log.createdIndex))),
                     "a search agrees with a scan",
                     () -> "found " + each + " for " + spec + ", expected " + expected);
         }
     }
 
-    private void describeCursor(RandomGenerator random, SimulatedNode node, ModelTopic topic) throws InterruptedException {
-        String cursor = Scene.pick(random, Stream.concat(Stream.of("none"), topic.logs().stream().flatMap(log -> log.cursors.keySet().stream())).toList());
+    private void describeCursor(RandomGenerator random, SimulatedNode node, ModelTopic topic)
+            throws InterruptedException {
+        String cursor = Scene.pick(
+                random,
+                Stream.concat(Stream.of("none"), topic.logs().stream().flatMap(log -> log.cursors.keySet().stream()))
+                        .toList());
         ask(node, topic, (running, call) -> {
                     TopicOperations topics = running.service().topics();
-                    return topics.cursor(call, topics.find(call, ServiceOperation.DESCRIBE, TopicName.of(topic.name()), NOW), cursor);
+                    return topics.cursor(
+                            call,
+                            topics.find(call, ServiceOperation.DESCRIBE, TopicName.of(topic.name()), NOW),
+                            cursor);
                 })
                 .ifPresent(found -> same(
                         "a cursor of a topic has an offset in each partition",
-                        found.map(position -> List.of(position.offsets().stream().map(LogOffset::offset).toList(), position.lag())),
+                        found.map(position -> List.of(
+                                position.offsets().stream()
+                                        .map(LogOffset::offset)
+                                        .toList(),
+                                position.lag())),
                         Optional.of(topic.logs())
                                 .filter(logs -> logs.stream().anyMatch(log -> log.cursors.containsKey(cursor)))
                                 .map(logs -> List.of(
-                                        logs.stream().map(log -> log.cursors.getOrDefault(cursor, log.start)).toList(),
-                                        logs.stream().mapToLong(log -> ModelTopic.recordsFrom(log, log.cursors.getOrDefault(cursor, 0L))).sum()))));
+                                        logs.stream()
+                                                .map(log -> log.cursors.getOrDefault(cursor, log.start))
+                                                .toList(),
+                                        logs.stream()
+                                                .mapToLong(log -> ModelTopic.recordsFrom(
+                                                        log, log.cursors.getOrDefault(cursor, 0L)))
+                                                .sum()))));
     }
 
     private void list(RandomGenerator random, SimulatedNode node) throws InterruptedException {
@@ -225,7 +286,13 @@ public final class TopicViews implements Activity {
                     for (var after = Optional.of(""); after.isPresent(); ) {
                         TopicOperations.Page page = running.service()
                                 .topics()
-                                .list(call, prefix, contains, after.get(), limit, after.get().isEmpty() ? NOW : Consistency.LOCAL);
+                                .list(
+                                        call,
+                                        prefix,
+                                        contains,
+                                        after.get(),
+                                        limit,
+                                        after.get().isEmpty() ? NOW : Consistency.LOCAL);
                         check(limit == 0 || page.topics().size() <= limit, "a page keeps its limit", page::toString);
                         all.addAll(page.topics());
                         after = page.nextAfter();
@@ -248,6 +315,30 @@ public final class TopicViews implements Activity {
         }
     }
 
+    /** As Kafka's Metadata does. */
+    private void listCatalog(RandomGenerator random, SimulatedNode node) throws InterruptedException {
+        var scope = new Scope(Scene.pick(random, List.of("", Scene.TOPIC, "a")), random.nextBoolean());
+        ask(node, () -> true, (running, call) -> {
+                    LogCatalog catalog = running.service().catalog();
+                    if (!catalog.tryBarrier(call, Duration.ofSeconds(2))) {
+                        throw ServiceException.unavailable("the barrier has failed");
+                    }
+                    return catalog.list(scope)
+                            .map(log -> List.of(log.name(), catalog.writerEpoch(log.id())))
+                            .toList();
+                })
+                .ifPresent(found -> same(
+                        "a listing has each log once",
+                        found,
+                        model.logs().stream()
+                                .filter(log -> scope.isPrefix()
+                                        ? log.name.startsWith(scope.name())
+                                        : log.name.equals(scope.name()))
+                                .sorted(Comparator.comparing(log -> log.name))
+                                .map(log -> List.of(log.name, log.writerEpoch))
+                                .toList()));
+    }
+
     private String topicOf(String log) {
         return ModelTopic.of(scene.group, log, model.index()).orElse(log);
     }
@@ -257,24 +348,32 @@ public final class TopicViews implements Activity {
     private void listGroups(RandomGenerator random) throws InterruptedException {
         SimulatedNode leader = scene.group.leader().orElse(client.anyNode(random));
         String after = Scene.pick(random, List.of("", "", "jobs"));
-        ask(leader, () -> true, (running, call) -> running.service().groups().list(call, after)).ifPresent(found -> {
-            List<ConsumerGroup> groups = found.groups().stream().filter(group -> group.kind() != ConsumerGroup.Kind.KAFKA).toList();
-            Map<String, Map<String, ModelLog>> expected = new TreeMap<>();
-            for (ModelLog log : model.logs()) {
-                if (log.name.startsWith("workers/") && log.end == 0) {
-                    if (!log.cursors.isEmpty()) {
-                        expected.computeIfAbsent(log.name.substring("workers/".length()), _ -> new TreeMap<>());
+        ask(leader, () -> true, (running, call) -> running.service().groups().list(call, after))
+                .ifPresent(found -> {
+                    List<ConsumerGroup> groups = found.groups().stream()
+                            .filter(group -> group.kind() != ConsumerGroup.Kind.KAFKA)
+                            .toList();
+                    Map<String, Map<String, ModelLog>> expected = new TreeMap<>();
+                    for (ModelLog log : model.logs()) {
+                        if (log.name.startsWith("workers/") && log.end == 0) {
+                            if (!log.cursors.isEmpty()) {
+                                expected.computeIfAbsent(log.name.substring("workers/".length()), _ -> new TreeMap<>());
+                            }
+                        } else {
+                            log.cursors
+                                    .keySet()
+                                    .forEach(cursor -> expected.computeIfAbsent(cursor, _ -> new TreeMap<>())
+                                            .put(log.name, log));
+                        }
                     }
-                } else {
-                    log.cursors.keySet().forEach(cursor -> expected.computeIfAbsent(cursor, _ -> new TreeMap<>()).put(log.name, log));
-                }
-            }
-            same(
-                    "a group is the cursors of one name",
-                    groups.stream().map(ConsumerGroup::name).toList(),
-                    expected.keySet().stream().filter(name -> name.compareTo(after) > 0).toList());
-            groups.forEach(group -> judge(group, expected.get(group.name())));
-        });
+                    same(
+                            "a group is the cursors of one name",
+                            groups.stream().map(ConsumerGroup::name).toList(),
+                            expected.keySet().stream()
+                                    .filter(name -> name.compareTo(after) > 0)
+                                    .toList());
+                    groups.forEach(group -> judge(group, expected.get(group.name())));
+                });
     }
 
     private void judge(ConsumerGroup group, Map<String, ModelLog> logs) {
@@ -283,21 +382,31 @@ public final class TopicViews implements Activity {
         same(
                 "a group is the cursors of one name",
                 group.positions().stream()
-                        .collect(Collectors.toMap(ConsumerGroup.Position::log, at -> List.of(at.topic(), at.offset(), at.endOffset(), at.lag(), at.queue() != null))),
+                        .collect(Collectors.toMap(
+                                ConsumerGroup.Position::log,
+                                at -> List.of(at.topic(), at.offset(), at.endOffset(), at.lag(), at.queue() != null))),
                 logs.values().stream()
-                        .collect(Collectors.toMap(log -> log.name, log -> List.of(
-                                topicOf(log.name),
-                                log.cursors.get(name),
-                                log.end,
-                                hasQueue.test(log)
-                                        ? model.queues.info(log, name, scene.scheduler.millis()).depth()
-                                        : ModelTopic.recordsFrom(log, log.cursors.get(name)),
-                                hasQueue.test(log)))));
+                        .collect(Collectors.toMap(
+                                log -> log.name,
+                                log -> List.of(
+                                        topicOf(log.name),
+                                        log.cursors.get(name),
+                                        log.end,
+                                        hasQueue.test(log)
+                                                ? model.queues
+                                                        .info(log, name, scene.scheduler.millis())
+                                                        .depth()
+                                                : ModelTopic.recordsFrom(log, log.cursors.get(name)),
+                                        hasQueue.test(log)))));
         same(
                 "a group is the cursors of one name",
                 group.kind(),
                 logs.values().stream().anyMatch(hasQueue)
                         ? ConsumerGroup.Kind.QUEUE
-                        : model.find("workers/" + name).filter(log -> log.end == 0).isPresent() ? ConsumerGroup.Kind.WORKER : ConsumerGroup.Kind.CURSOR);
+                        : model.find("workers/" + name)
+                                        .filter(log -> log.end == 0)
+                                        .isPresent()
+                                ? ConsumerGroup.Kind.WORKER
+                                : ConsumerGroup.Kind.CURSOR);
     }
 }

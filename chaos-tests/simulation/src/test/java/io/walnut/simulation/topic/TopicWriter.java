@@ -1,12 +1,12 @@
 package io.walnut.simulation.topic;
 
-import java.util.List;
 import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.simulation.workload.Reply;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
-import io.walnut.simulation.workload.Reply;
-import io.walnut.simulation.model.WrittenRecord;
 
 /** A way to use a topic by its name. */
 interface TopicWriter {
@@ -19,7 +19,13 @@ interface TopicWriter {
      * @param keyOffset -1 if the key must be absent
      */
     record Append(
-            List<WrittenRecord> records, long epoch, String id, boolean anyRecords, String conditionKey, long keyOffset, OptionalLong endsAt) {
+            List<WrittenRecord> records,
+            long epoch,
+            String id,
+            boolean anyRecords,
+            String conditionKey,
+            long keyOffset,
+            OptionalLong endsAt) {
         static Append of(List<WrittenRecord> records, long epoch) {
             return new Append(records, epoch, null, false, null, -1, OptionalLong.empty());
         }
@@ -45,7 +51,9 @@ interface TopicWriter {
             return records
                     + (epoch == 0 ? "" : " in epoch " + epoch)
                     + (id == null ? "" : " with the idempotency key " + id)
-                    + (conditionKey == null ? "" : " if " + conditionKey + (keyOffset < 0 ? " is absent" : " is at offset " + keyOffset))
+                    + (conditionKey == null
+                            ? ""
+                            : " if " + conditionKey + (keyOffset < 0 ? " is absent" : " is at offset " + keyOffset))
                     + (endsAt.isEmpty() ? "" : " at offset " + endsAt.getAsLong());
         }
     }

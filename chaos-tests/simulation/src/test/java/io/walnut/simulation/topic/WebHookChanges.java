@@ -1,25 +1,25 @@
 package io.walnut.simulation.topic;
 
-import io.walnut.node.service.ServiceException.Code;
+import static io.walnut.node.simulation.BrokenRule.check;
+
 import io.walnut.node.service.Consistency;
-import java.time.Duration;
-import java.util.function.Function;
-import java.util.List;
-import io.walnut.wal.logs.command.LogSeries;
-import java.util.Map;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.TopicName;
+import io.walnut.node.service.WebHook;
+import io.walnut.node.service.WebHook.Field;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
-import java.util.Optional;
-import java.util.random.RandomGenerator;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.command.LogSeries;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
-import io.walnut.node.service.TopicName;
-import io.walnut.node.service.WebHook;
-import static io.walnut.node.simulation.BrokenRule.check;
-
-import io.walnut.node.service.WebHook.Field;
 
 /** Changes the settings for web hooks of a topic. See docs/develop/web-hooks.md. */
 record WebHookChanges(Model model, ModelTopic topic, PredictedCalls calls) {
@@ -41,7 +41,8 @@ record WebHookChanges(Model model, ModelTopic topic, PredictedCalls calls) {
             new Example(Field.KEY, "query:id", "query:id", 5),
             new Example(Field.KEY, "", "", 4),
             new Example(Field.IDEMPOTENCY_KEY, "json:/id", "json:/id", 4),
-            new Example(Field.IDEMPOTENCY_KEY, "header:i-twilio-idempotency-token", "header:i-twilio-idempotency-token", 5),
+            new Example(
+                    Field.IDEMPOTENCY_KEY, "header:i-twilio-idempotency-token", "header:i-twilio-idempotency-token", 5),
             new Example(Field.IDEMPOTENCY_KEY, "", "", 4),
             new Example(Field.CHALLENGE, "query:validationToken", "query:validationToken", 5),
             new Example(Field.RESPONSE, "TwiML", "twiml", 5),
@@ -66,33 +67,47 @@ record WebHookChanges(Model model, ModelTopic topic, PredictedCalls calls) {
         ModelLog first = topic.logs().getFirst();
         long window = first.setting(Setting.IDEMPOTENCY_WINDOW_MS);
         var change = new WebHook(Map.of(example.field, example.given));
-        PredictedCalls.Change alter = (service, call) -> service.topics().alter(call, TopicName.of(topic.name()), Map.of(), change);
+        PredictedCalls.Change alter =
+                (service, call) -> service.topics().alter(call, TopicName.of(topic.name()), Map.of(), change);
         calls.client().say("sets " + example.field + " to '" + example.given + "'");
         if (example.version > model.version()) {
             Reply<Boolean> reply = calls.owner().call((node, call) -> {
                 alter.make(node.service(), call);
                 return true;
             });
-            check(!reply.ok() || model.version() >= example.version, "a setting needs its version of the state", example::toString);
+            check(
+                    !reply.ok() || model.version() >= example.version,
+                    "a setting needs its version of the state",
+                    example::toString);
             return;
         }
         if (!calls.expect(example.stored == null ? Code.INVALID_ARGUMENT : null, "alters the topic", alter)) {
             return;
         }
-        boolean getsId = example.field == Field.IDEMPOTENCY_KEY && !example.stored.isEmpty() && before.get(example.field).isEmpty();
-        calls.requireEffect(first.setting(Setting.IDEMPOTENCY_WINDOW_MS) == (getsId && window == 0 ? Duration.ofDays(7).toMillis() : window));
+        boolean getsId = example.field == Field.IDEMPOTENCY_KEY
+                && !example.stored.isEmpty()
+                && before.get(example.field).isEmpty();
+        calls.requireEffect(first.setting(Setting.IDEMPOTENCY_WINDOW_MS)
+                == (getsId && window == 0 ? Duration.ofDays(7).toMillis() : window));
         if (byKafka) {
-            var series = new LogSeries(topic.name(), first.id, topic.partitions().size());
-            calls.expect(null, "replaces Kafka's settings", (service, call) -> service.catalog().configure(call, series, Map.of(), "segment.ms=60000\n"));
+            var series =
+                    new LogSeries(topic.name(), first.id, topic.partitions().size());
+            calls.expect(
+                    null,
+                    "replaces Kafka's settings",
+                    (service, call) -> service.catalog().configure(call, series, Map.of(), "segment.ms=60000\n"));
         }
         stored().ifPresent(after -> judge(before, example, after));
     }
 
     private Optional<WebHook> stored() throws InterruptedException {
         return calls.expect(null, (service, call) -> {
-            WebHook described = service.topics().describe(call, TopicName.of(topic.name()), Consistency.LINEARIZABLE).webHook();
+            WebHook described = service.topics()
+                    .describe(call, TopicName.of(topic.name()), Consistency.LINEARIZABLE)
+                    .webHook();
             check(
-                    described.equals(service.topics().webHook(call, topic.name())) && described.equals(service.topics().knownWebHook(topic.name())),
+                    described.equals(service.topics().webHook(call, topic.name()))
+                            && described.equals(service.topics().knownWebHook(topic.name())),
                     "a topic keeps its settings for web hooks",
                     () -> "a delivery gets others than the description");
             return described;

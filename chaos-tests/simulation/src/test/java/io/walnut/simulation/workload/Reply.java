@@ -1,11 +1,11 @@
 package io.walnut.simulation.workload;
 
-import io.walnut.node.service.ServiceException.Code;
-import java.util.EnumSet;
-import java.util.concurrent.ExecutionException;
 import io.walnut.node.service.ServiceException;
-import java.util.Set;
+import io.walnut.node.service.ServiceException.Code;
 import io.walnut.simulation.cluster.SimulatedNode;
+import java.util.EnumSet;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
 
 /**
  * The result or the error of a call, for a client that judges refusals by rules of its own.
@@ -15,18 +15,21 @@ import io.walnut.simulation.cluster.SimulatedNode;
  * @param inDoubt whether an attempt that has failed may have been applied, or may still be
  */
 public record Reply<T>(T value, Code code, String message, boolean isFinal, boolean inDoubt) {
-    private static final Set<Code> FAILURES_OF_NODE = EnumSet.of(Code.INTERNAL, Code.NODE_FAILED, Code.CHECKSUM_MISMATCH);
+    private static final Set<Code> FAILURES_OF_NODE =
+            EnumSet.of(Code.INTERNAL, Code.NODE_FAILED, Code.CHECKSUM_MISMATCH);
 
     public static <T> Reply<T> of(T value) {
         return new Reply<>(value, null, "", true, false);
     }
 
     public static <T> Reply<T> refusal(ServiceException failure) {
-        return new Reply<>(null, failure.code(), failure.getMessage(), !failure.isRetryable(), failure.mayHaveBeenApplied());
+        return new Reply<>(
+                null, failure.code(), failure.getMessage(), !failure.isRetryable(), failure.mayHaveBeenApplied());
     }
 
     /** Like {@link SimulatedClient#call(int, SimulatedClient.Request)}. */
-    public static <T> Reply<T> call(SimulatedClient client, int attempts, SimulatedClient.Request<T> request) throws InterruptedException {
+    public static <T> Reply<T> call(SimulatedClient client, int attempts, SimulatedClient.Request<T> request)
+            throws InterruptedException {
         Reply<T> reply;
         try {
             reply = client.call(attempts, catching(request, attempts > 1));

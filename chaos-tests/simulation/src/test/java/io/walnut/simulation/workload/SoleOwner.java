@@ -1,13 +1,13 @@
 package io.walnut.simulation.workload;
 
-import java.time.Duration;
+import static io.walnut.node.simulation.BrokenRule.check;
 
+import io.walnut.node.service.ServiceException;
+import io.walnut.simulation.cluster.SimulatedNode;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
-import io.walnut.node.service.ServiceException;
-import io.walnut.simulation.cluster.SimulatedNode;
-import static io.walnut.node.simulation.BrokenRule.check;
 
 /** Makes the calls of a client whose logs nobody else changes, so that the model knows their state exactly before and after each call. */
 public final class SoleOwner {
@@ -42,7 +42,8 @@ public final class SoleOwner {
         Reply<T> reply = Reply.callAt(client, leader(), request);
         inDoubt = !reply.isFinal() || reply.inDoubt();
         if (!inDoubt && !reply.ok()) {
-            client.environment.sleep(Duration.ofMillis(5)); // usually enough to commit a command that was proposed in spite of the refusal
+            client.environment.sleep(Duration.ofMillis(
+                    5)); // usually enough to commit a command that was proposed in spite of the refusal
         }
         check(
                 inDoubt || reply.ok() || state().equals(before),
@@ -59,7 +60,15 @@ public final class SoleOwner {
     public String state() {
         return scene.model.logs().stream()
                 .filter(log -> owns.test(log.name))
-                .map(log -> List.of(log.name, log.id, log.start, log.end, log.sealed, log.writerEpoch, log.alteredIndex, log.cursors))
+                .map(log -> List.of(
+                        log.name,
+                        log.id,
+                        log.start,
+                        log.end,
+                        log.sealed,
+                        log.writerEpoch,
+                        log.alteredIndex,
+                        log.cursors))
                 .toList()
                 .toString();
     }

@@ -1,42 +1,40 @@
 package io.walnut.simulation.workload;
 
-import io.walnut.node.service.ServiceException.Code;
-import java.time.Duration;
-import io.walnut.simulation.topic.GrowingMap;
-import java.util.stream.IntStream;
-import io.walnut.simulation.topic.KeyMap;
-import io.walnut.simulation.topic.ModelTopic;
-import io.walnut.node.service.ServiceException;
-import io.walnut.simulation.cluster.SimulatedNode;
-import io.walnut.node.service.TopicPosition;
-
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.Consistency;
 import io.walnut.node.service.LogOffset;
 import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.OffsetSpec;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.service.ServiceOperation;
 import io.walnut.node.service.TopicName;
 import io.walnut.node.service.TopicOperations;
+import io.walnut.node.service.TopicPosition;
 import io.walnut.node.service.TopicRouter;
 import io.walnut.node.service.TopicScan;
+import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.ReadCheck;
 import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.simulation.topic.GrowingMap;
+import io.walnut.simulation.topic.KeyMap;
+import io.walnut.simulation.topic.ModelTopic;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.command.LogSeries;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
-import java.util.stream.Stream;
+import java.util.stream.IntStream;
 
 /** Appends, gets and reads by the name of the topic, while the other activities put the same keys into any of its partitions. */
 public final class TopicUse implements Activity {
@@ -95,10 +93,18 @@ public final class TopicUse implements Activity {
         String key = Scene.anyKey(random);
         long index = model.index();
         long beganMs = scene.scheduler.millis();
-        Reply<Optional<KeyMap.Found>> reply = Reply.callAt(client, client.anyNode(random), (node, call) -> node.service()
-                .reads()
-                .get(call, TopicName.of(Scene.TOPIC), StandardCharsets.UTF_8.encode(key), Consistency.LINEARIZABLE, null)
-                .map(KeyMap.Found::of));
+        Reply<Optional<KeyMap.Found>> reply = Reply.callAt(
+                client,
+                client.anyNode(random),
+                (node, call) -> node.service()
+                        .reads()
+                        .get(
+                                call,
+                                TopicName.of(Scene.TOPIC),
+                                StandardCharsets.UTF_8.encode(key),
+                                Consistency.LINEARIZABLE,
+                                null)
+                        .map(KeyMap.Found::of));
         if (index == model.index()) {
             keys.judge(key, reply, beganMs);
         }
@@ -110,11 +116,13 @@ public final class TopicUse implements Activity {
         var topic = new ModelTopic(scene.group, name);
         String resumed = random.nextBoolean() ? positions.remove(name) : null;
         Duration wait = Duration.ofMillis(random.nextInt(3) == 0 ? random.nextLong(3000) : 0);
-        Consistency consistency = random.nextInt(4) == 0 && wait.isZero() ? Consistency.COMMITTED : Consistency.LINEARIZABLE;
+        Consistency consistency =
+                random.nextInt(4) == 0 && wait.isZero() ? Consistency.COMMITTED : Consistency.LINEARIZABLE;
         var expected = new ReadCheck(model, consistency == Consistency.LINEARIZABLE ? model.index() : -1);
         long index = model.index();
         client.say("reads the topic " + name + (resumed == null ? "" : " from " + resumed));
-        TopicPosition position = resumed == null ? null : TopicPosition.parse(resumed).orElseThrow();
+        TopicPosition position =
+                resumed == null ? null : TopicPosition.parse(resumed).orElseThrow();
         Reply<TopicPosition> reply = Reply.callAt(client, client.anyNode(random), (node, call) -> {
             TopicOperations topics = node.service().topics();
             LogSeries series = topics.find(call, ServiceOperation.READ, TopicName.of(name), consistency);
@@ -122,8 +130,12 @@ public final class TopicUse implements Activity {
             List<LogOffset> from = topics.offsets(call, ServiceOperation.READ, series, spec, consistency);
             for (int number = 0; position != null && number < from.size(); number++) {
                 check(
-                        from.get(number).offset() == (number < position.offsets().size() ? position.offsets().get(number) : 0)
-                                && (number >= position.offsets().size() || from.get(number).log().id() <= position.newestLogId()),
+                        from.get(number).offset()
+                                        == (number < position.offsets().size()
+                                                ? position.offsets().get(number)
+                                                : 0)
+                                && (number >= position.offsets().size()
+                                        || from.get(number).log().id() <= position.newestLogId()),
                         "a reader resumes at its position",
                         () -> from + " for " + position);
             }
@@ -135,7 +147,10 @@ public final class TopicUse implements Activity {
         if (reply.ok()) {
             positions.put(name, reply.value().toString());
         } else if (reply.isFinal() && consistency == Consistency.LINEARIZABLE && index == model.index()) {
-            check(reply.code() == refusalOfRead(topic.partitions(), position), "each error has a reason", reply::toString);
+            check(
+                    reply.code() == refusalOfRead(topic.partitions(), position),
+                    "each error has a reason",
+                    reply::toString);
         }
     }
 
@@ -148,7 +163,10 @@ public final class TopicUse implements Activity {
         while (scan.await(Duration.ofNanos(endNanos - scene.scheduler.nanoTime()), node::hasCrashed)) {
             var pages = new Scan(expected, scan.current().offset(), 3);
             long readableEnd = scan.readableEnd();
-            check(readableEnd > pages.nextOffset && !scan.isAtEnd(), "a reader of a topic waits only at its end", () -> "at " + scan.current());
+            check(
+                    readableEnd > pages.nextOffset && !scan.isAtEnd(),
+                    "a reader of a topic waits only at its end",
+                    () -> "at " + scan.current());
             scan.read(3, Long.MAX_VALUE, pages);
             scan.advance(pages.nextOffset);
         }
@@ -168,18 +186,23 @@ public final class TopicUse implements Activity {
                 "a reader of a topic waits only at its end",
                 () -> "it stops at " + offsets);
         for (int number = 0; number < offsets.size(); number++) {
-            new ReadCheck(model, Math.max(applied, expected.entitled())).end(partitions.get(number), offsets.get(number));
+            new ReadCheck(model, Math.max(applied, expected.entitled()))
+                    .end(partitions.get(number), offsets.get(number));
         }
     }
 
     /** Returns null if the read must succeed. */
     private static Code refusalOfRead(List<ModelLog> partitions, TopicPosition position) {
         int known = position == null ? 0 : position.offsets().size();
-        if (partitions.isEmpty() || partitions.size() < known || partitions.subList(0, known).stream().anyMatch(log -> log.id > position.newestLogId())) {
+        if (partitions.isEmpty()
+                || partitions.size() < known
+                || partitions.subList(0, known).stream().anyMatch(log -> log.id > position.newestLogId())) {
             return Code.LOG_NOT_FOUND;
         }
-        return position != null && IntStream.range(0, partitions.size())
-                        .anyMatch(number -> partitions.get(number).start > (number < known ? position.offsets().get(number) : 0))
+        return position != null
+                        && IntStream.range(0, partitions.size())
+                                .anyMatch(number -> partitions.get(number).start
+                                        > (number < known ? position.offsets().get(number) : 0))
                 ? Code.OFFSET_TRIMMED
                 : null;
     }

@@ -1,28 +1,27 @@
 package io.walnut.node.kafka.wire;
 
-import java.util.HashSet;
-import io.walnut.wal.logs.LogInfo;
-import java.util.Optional;
-import java.util.Set;
-import io.walnut.node.kafka.group.ShareApis;
-import org.apache.kafka.common.Uuid;
-
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBufUtil;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.kafka.KafkaProtocol;
+import io.walnut.node.kafka.group.ShareApis;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.net.MemoryBudget;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.cluster.LeadershipView;
+import io.walnut.wal.logs.LogInfo;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
+import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.errors.ApiException;
 import org.apache.kafka.common.network.ClientInformation;
 import org.apache.kafka.common.network.ListenerName;
