@@ -361,7 +361,7 @@ public final class GrowingMap implements Activity {
         }
         check(
                 countCopies(records) == before
-                        && (same || first.append.anyRecords()
+                        && ((same || first.append.anyRecords())
                                 ? reply.ok() && reply.value().stream().allMatch(Stored::duplicate)
                                 : reply.code() == Code.IDEMPOTENCY_CONFLICT),
                 "a topic's idempotency keys are one set",
