@@ -15,6 +15,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
+import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.AbstractResponse;
@@ -105,6 +106,17 @@ final class KafkaNetwork {
             broken = true;
             turn = CompletableFuture.allOf(turn, resumed);
             stalled.add(this);
+        }
+
+        /** The node notices at once, but first ends the requests that it has got. */
+        void close() {
+            broken = true;
+            port.abandon(id);
+            turn = turn.thenRunAsync(() -> port.close(id), server.node().environment::startVirtual);
+        }
+
+        Uuid topicId(long firstLogId) {
+            return port.topicId(firstLogId);
         }
 
         /** The result is empty if the connection fails. */
