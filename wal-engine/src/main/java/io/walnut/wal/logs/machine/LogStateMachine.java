@@ -271,7 +271,7 @@ public final class LogStateMachine implements LogSeries.Logs {
                 case Lease lease -> cursors.lease(lsn, lease);
                 case Command.UseQueues use -> {
                     long _ = advanceTime(use.timestampMs()); // so that a rewind follows a clock that was ahead
-                    yield queues.apply(use);
+                    yield queues.apply(use, version);
                 }
                 case Configure configure -> configure(configure);
                 case Command.CreateSeries create -> series.create(create);

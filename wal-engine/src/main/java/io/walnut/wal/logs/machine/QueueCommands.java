@@ -5,6 +5,7 @@ import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.command.Settlement;
@@ -31,7 +32,7 @@ final class QueueCommands {
         this.byId = byId;
     }
 
-    Result apply(Command.UseQueues command) {
+    Result apply(Command.UseQueues command, int version) {
         List<Result.QueueOutcome> outcomes = new ArrayList<>();
         for (QueueRequest request : command.requests()) {
             List<JobRange> taken = new ArrayList<>();
@@ -45,7 +46,10 @@ final class QueueCommands {
                             take.queue(),
                             nowMs,
                             (log, queue) -> taken.addAll(queue.take(
-                                    take,
+                                    version >= StateVersion.SINGLE_ATTEMPTS
+                                                    && queue.settings().maxAttempts() == 1
+                                            ? take.atMost(1)
+                                            : take,
                                     nowMs,
                                     log.compaction().removed(),
                                     Math.min(take.belowOffset(), log.stableOffset()))));

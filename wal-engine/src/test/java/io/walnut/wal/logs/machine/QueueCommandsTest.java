@@ -120,6 +120,12 @@ class QueueCommandsTest {
     }
 
     @Test
+    void aTakeThatWasPlannedBeforeTheAttemptsWereLoweredToOneGetsOneJob() {
+        use(new QueueRequest.Configure(LOG, "q", new QueueSettings(1000, 1, 100, 0, "dead"), 0));
+        assertThat(take(5)).singleElement().extracting(JobRange::size).isEqualTo(1L);
+    }
+
+    @Test
     void aSupersededReceiptAppendsNothing() {
         JobRange first = take(1).getFirst();
         nowMs += 1000;
