@@ -17,6 +17,7 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.InstantSource;
+import java.util.ConcurrentModificationException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -253,16 +254,18 @@ final class KeyCompaction {
         return Compaction.after(fromMs, policy.effectiveKeepDeletesMs());
     }
 
-    private void submit() throws IOException {
+    private void submit() {
         if (pages.index()
                 .span(logId, 0, 0)
                 .filter(now -> !now.compaction().holds().equals(stored))
                 .isPresent()) {
-            throw new IOException("another leader has compacted it meanwhile; compact it again");
+            throw new ConcurrentModificationException(
+                    "another leader has compacted the log meanwhile; compact it again");
         }
         boolean stateChecksLag = pages.index().version() >= StateVersion.LAG_CHECKS;
         if (!stateChecksLag && pages.index().policy(logId).minCompactionLagMs() > policy.minCompactionLagMs()) {
-            throw new IOException("its compaction lag was raised meanwhile; compact it again");
+            throw new ConcurrentModificationException(
+                    "the compaction lag of the log was raised meanwhile; compact it again");
         }
         if (pages.index().version() >= StateVersion.DELETE_HOLDS) {
             stored = holds();

@@ -10,6 +10,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
+import java.util.ConcurrentModificationException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -297,6 +298,7 @@ public final class LogOperations {
     private static Throwable compactionFailure(Throwable failure) {
         return switch (failure.getCause()) {
             case UncheckedIOException e -> ServiceException.of(Code.NODE_FAILED, "this node " + e.getMessage());
+            case ConcurrentModificationException e -> ServiceException.unavailable(String.valueOf(e.getMessage()));
             case TimeoutException _ -> ServiceException.of(Code.OUTCOME_UNKNOWN, "no majority answered in time");
             case null, default -> failure;
         };

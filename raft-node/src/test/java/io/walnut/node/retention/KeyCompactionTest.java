@@ -26,6 +26,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.ConcurrentModificationException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -505,7 +506,9 @@ class KeyCompactionTest {
                 () -> Instant.ofEpochMilli(log.now),
                 log.unstored);
 
-        assertThatThrownBy(() -> compaction.run(false)).hasMessageContaining("meanwhile; compact it again");
+        assertThatThrownBy(() -> compaction.run(false))
+                .isInstanceOf(ConcurrentModificationException.class)
+                .hasMessageContaining("meanwhile; compact it again");
         assertThat(log.read(0, 1_000, null)).containsExactly(1L, 2L, 3L);
     }
 }

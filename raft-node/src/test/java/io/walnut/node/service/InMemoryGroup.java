@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 
 /** The real replica and leader of an {@link InMemoryMember}. The leader has room for two entries and 1 MiB in flight. */
 public final class InMemoryGroup implements AutoCloseable {
@@ -45,6 +46,7 @@ public final class InMemoryGroup implements AutoCloseable {
             List.of());
 
     public final InMemoryMember member = new InMemoryMember();
+    RuntimeException compactionFailure = new UnsupportedOperationException();
     final GroupReplica replica;
     final GroupLeader leader;
     final NodeConfig config;
@@ -80,7 +82,7 @@ public final class InMemoryGroup implements AutoCloseable {
         return new NodeService(
                 observedReplica(),
                 leader,
-                _ -> CompletableFuture.failedFuture(new UnsupportedOperationException()),
+                _ -> CompletableFuture.failedFuture(new CompletionException(compactionFailure)),
                 () -> STATUS,
                 config,
                 metrics);

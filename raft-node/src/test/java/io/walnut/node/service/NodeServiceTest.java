@@ -24,6 +24,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -148,6 +149,16 @@ class NodeServiceTest {
                     assertThat(e.code()).isEqualTo(code);
                     assertThat(e).hasMessageContaining(message);
                 });
+    }
+
+    @Test
+    void aCompactionThatAChangeOvertakesCanBeRepeated() throws Exception {
+        var _ = service.logs().alter(owner, LOG, Command.ANY_LOG, Map.of(Setting.COMPACT_BY_KEY, 1L));
+        group.compactionFailure = new ConcurrentModificationException("compact it again");
+
+        assertThatThrownBy(() -> service.logs().compact(owner, LOG, Command.ANY_LOG))
+                .hasFieldOrPropertyWithValue("code", ServiceException.Code.UNAVAILABLE)
+                .hasMessage("compact it again");
     }
 
     @Test
