@@ -1,16 +1,15 @@
 package io.walnut.simulation;
 
-import io.walnut.simulation.workload.Crowds;
-import io.walnut.simulation.workload.SmallHeap;
-import io.walnut.simulation.workload.IndexDamage;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.node.simulation.Simulation;
 import io.walnut.node.simulation.World;
+import io.walnut.simulation.access.LimitedUsers;
 import io.walnut.simulation.cluster.ScriptedGroup;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.cluster.SimulatedStore;
 import io.walnut.simulation.kafka.KafkaClients;
+import io.walnut.simulation.kafka.ShareGroup;
 import io.walnut.simulation.model.Coverage;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.operator.Archiving;
@@ -19,16 +18,22 @@ import io.walnut.simulation.operator.LostPacks;
 import io.walnut.simulation.operator.OlderVolumes;
 import io.walnut.simulation.operator.PackLedger;
 import io.walnut.simulation.operator.Takeovers;
+import io.walnut.simulation.topic.GrowingMap;
+import io.walnut.simulation.topic.TopicChanges;
+import io.walnut.simulation.topic.TopicViews;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Administration;
 import io.walnut.simulation.workload.BadRequests;
+import io.walnut.simulation.workload.Crowds;
 import io.walnut.simulation.workload.Describing;
+import io.walnut.simulation.workload.IndexDamage;
 import io.walnut.simulation.workload.Jobs;
 import io.walnut.simulation.workload.Mishaps;
 import io.walnut.simulation.workload.Races;
 import io.walnut.simulation.workload.Reading;
 import io.walnut.simulation.workload.Recipes;
 import io.walnut.simulation.workload.Scene;
+import io.walnut.simulation.workload.SmallHeap;
 import io.walnut.simulation.workload.TopicUse;
 import io.walnut.simulation.workload.Writing;
 import io.walnut.units.TimeSpan;
@@ -142,6 +147,11 @@ public final class ProductWorld implements World {
                 new Describing(scene),
                 new BadRequests(scene),
                 new TopicUse(scene),
+                new GrowingMap(scene),
+                new TopicChanges(scene),
+                new TopicViews(scene),
+                new ShareGroup(scene),
+                new LimitedUsers(scene),
                 new Archiving(scene, packs)); // last, because its final check lets days pass
         var weights = new SplittableRandom(weightSeed);
         actions.clear();

@@ -45,8 +45,8 @@ final class BrokerConnections {
     }
 
     static TopicPartition partitionOf(String log) {
-        int slash = log.indexOf('/');
-        return slash < 0
+        int slash = log.lastIndexOf('/');
+        return !log.matches(".*/\\d+")
                 ? new TopicPartition(log, 0)
                 : new TopicPartition(log.substring(0, slash), Integer.parseInt(log.substring(slash + 1)));
     }

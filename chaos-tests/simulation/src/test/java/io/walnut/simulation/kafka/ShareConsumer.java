@@ -12,6 +12,7 @@ import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.topic.ModelTopic;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.simulation.workload.SmallHeap;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -187,7 +188,7 @@ final class ShareConsumer {
     private boolean isUndisturbedSince(Moment moment) {
         return now().term == moment.term
                 && now().removals == moment.removals
-                && now().timeMs + model.clockSlackMs < moment.timeMs + LOCK_MS;
+                && now().timeMs + model.clocks.totalSlack() < moment.timeMs + LOCK_MS;
     }
 
     private Optional<JobState> jobOf(ModelRecord record) {
@@ -257,7 +258,9 @@ final class ShareConsumer {
     /** Returns whether there is no error. Kafka's client would end after one that it cannot retry. */
     private boolean isFree(ModelLog log, Errors error) {
         check(
-                error == Errors.NONE || (BrokerConnections.isRetriable(error) && !scene.calm),
+                error == Errors.NONE
+                        || (BrokerConnections.isRetriable(error) && !scene.calm)
+                        || (error == Errors.POLICY_VIOLATION && SmallHeap.mayRefuse(scene)),
                 "each error has a reason",
                 () -> client.name + " gets " + error + " for " + log.name);
         return error == Errors.NONE;
@@ -442,7 +445,7 @@ final class ShareConsumer {
             case RENEW ->
                 sameDelivery
                         && !job.ended()
-                        && (!job.locked() || job.dueMs() + model.clockSlackMs >= asked.timeMs + LOCK_MS);
+                        && (!job.locked() || job.dueMs() + model.clocks.totalSlack() >= asked.timeMs + LOCK_MS);
         };
     }
 }

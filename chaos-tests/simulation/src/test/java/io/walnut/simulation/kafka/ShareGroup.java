@@ -176,7 +176,10 @@ public final class ShareGroup implements Activity {
                     for (ModelLog log : logs) {
                         QueueInfo info = model.queues.info(log, QUEUE, scene.scheduler.millis());
                         // A leader may have renewed a lock, because it has taken a jump in time for an outage.
-                        check(info.fresh() + info.retrying() == 0, "every job ends", () -> log.name + " " + info);
+                        check(
+                                info.retrying() == 0 && (info.fresh() == 0 || model.limits.holdsBackJobs(log, QUEUE)),
+                                "every job ends",
+                                () -> log.name + " " + info);
                     }
                 }
             }

@@ -42,9 +42,6 @@ public final class Model {
 
     public final WrongClocks clocks = new WrongClocks();
 
-    /** How far wrong clocks may have moved a time. */
-    public long clockSlackMs;
-
     /** The last entry that has pinned a transaction, or -1. */
     public long pinnedIndex = -1;
 
@@ -81,7 +78,6 @@ public final class Model {
     /** Returns an empty model that keeps its first entries out of the trace. */
     public Model forReplayOf(long entries) {
         var other = new Model(coverage, trace);
-        other.clockSlackMs = clockSlackMs;
         other.clocks.inherit(clocks, entries, nowMs);
         other.replayedEntries = entries;
         return other;

@@ -10,14 +10,10 @@ import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.machine.Queues;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.SequencedSet;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
 
 /** The limits that the manual gives for the producers, cursors, jobs and transactional ids, as the seed has lowered them. */
 public final class ModelLimits {

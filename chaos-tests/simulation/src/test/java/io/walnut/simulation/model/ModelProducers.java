@@ -1,6 +1,5 @@
 package io.walnut.simulation.model;
 
-import java.util.HashSet;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.wal.logs.Result;
@@ -9,6 +8,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -70,7 +70,9 @@ public final class ModelProducers {
     }
 
     void compare() {
-        List<Long> found = model.replica.producers(log.id).stream().map(info -> info.producer().producerId()).toList();
+        List<Long> found = model.replica.producers(log.id).stream()
+                .map(info -> info.producer().producerId())
+                .toList();
         check(
                 found.size() == byId.size() && byId.keySet().containsAll(found),
                 "a log remembers its recent producers",
@@ -139,7 +141,9 @@ public final class ModelProducers {
         Producer known = byId.get(open.producerId());
         return new Grounds()
                 .must(!log.exists(), Reason.LOG_NOT_FOUND)
-                .must(!open.remove() && (known == null || !known.named) && named() == model.limits.maxNamedProducers, Reason.TOO_MANY_PRODUCERS)
+                .must(
+                        !open.remove() && (known == null || !known.named) && named() == model.limits.maxNamedProducers,
+                        Reason.TOO_MANY_PRODUCERS)
                 .must(
                         !open.remove()
                                 && open.epoch() != 0

@@ -8,6 +8,7 @@ import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.command.Settlement;
@@ -18,6 +19,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -126,6 +128,22 @@ public final class ModelQueues {
     /** Returns whether the current entry has finished a job. */
     public boolean hasJustEnded(long logId, String name, long offset) {
         return job(new Key(logId, name), offset).endedIndex == model.index();
+    }
+
+    /** A job that has been delivered. The receipt is that of its last delivery. */
+    public record JobState(int attempts, long receipt, boolean locked, boolean rejected, boolean ended, long dueMs) {}
+
+    /** Returns nothing for a job that was never delivered, or whose queue is gone. */
+    public Optional<JobState> stateOf(long logId, String name, long offset) {
+        return Optional.ofNullable(queues.get(new Key(logId, name)))
+                .map(queue -> queue.jobs.get(offset))
+                .map(job -> new JobState(
+                        job.attempts,
+                        job.receipt,
+                        job.locked,
+                        job.rejected,
+                        job.endedIndex != ModelRecord.NEVER,
+                        job.dueMs));
     }
 
     private Job job(Key key, long offset) {
@@ -296,9 +314,15 @@ public final class ModelQueues {
                 .map(record -> queue.jobs.getOrDefault(record.offset, new Job()))
                 .anyMatch(job -> job.attempts + 1 >= queue.settings.maxAttempts());
         boolean tookLastAttempt = taken.stream().anyMatch(range -> range.attempts() >= queue.settings.maxAttempts());
-        long delivered = count + queue.jobs.values().stream().filter(job -> job.endedIndex == ModelRecord.NEVER).count();
+        long delivered = count
+                + queue.jobs.values().stream()
+                        .filter(job -> job.endedIndex == ModelRecord.NEVER)
+                        .count();
         boolean limited = delivered >= Math.min(model.limits.maxLockedJobs, model.limits.maxWaitingJobs);
-        long least = limited ? 0 : Math.min(Math.min(ready.size(), take.count()), anyLastAttempt || tookLastAttempt ? 1 : Long.MAX_VALUE);
+        long least = limited
+                ? 0
+                : Math.min(
+                        Math.min(ready.size(), take.count()), anyLastAttempt || tookLastAttempt ? 1 : Long.MAX_VALUE);
         check(
                 repeats || (least <= count && count <= take.count()),
                 "a take gets the jobs that are ready",
@@ -353,7 +377,9 @@ public final class ModelQueues {
                         "attempts are counted",
                         found);
                 check(
-                        job.attempts < queue.settings.maxAttempts() || range.size() == 1,
+                        job.attempts < queue.settings.maxAttempts()
+                                || range.size() == 1
+                                || (job.attempts == 1 && model.version() < StateVersion.SINGLE_ATTEMPTS),
                         "the last attempt is made alone",
                         found);
             } else {

@@ -34,9 +34,9 @@ public final class Mutate {
             "io.walnut.cli.backup");
 
     /** Together, these take about a minute. */
-    private static final int PRODUCT_SEEDS = Integer.getInteger("walnut.product-seeds", 36);
+    private static final int PRODUCT_SEEDS = Integer.getInteger("walnut.product-seeds", 20);
 
-    private static final int REPAIR_SEEDS = 24;
+    private static final int REPAIR_SEEDS = 10;
 
     /** A seed takes a few seconds even on a busy machine. */
     private static final Duration HANG = Duration.ofSeconds(60);

@@ -135,7 +135,7 @@ public final class Archiving implements Activity {
             for (ModelLog log : scene.model.logs()) {
                 long offset = own.nextLong(log.start, log.stableOffset() + 1);
                 int kind = own.nextInt(4);
-                if (kind == 0 && !log.name.startsWith(Scene.TOPIC)) {
+                if (kind == 0 && !log.name.contains("/")) {
                     operator.say("deletes " + log.name);
                     operator.call((node, call) -> {
                         node.service().logs().delete(call, log.name, log.id, true);

@@ -172,7 +172,7 @@ public final class Backups implements Activity {
         operator.start(random, _ -> {
             LogInfo log = operator.describe(name);
             operator.say("deletes " + name + " by mistake");
-            operator.call((node, call) -> {
+            operator.call(scene.reasons().log(log), (node, call) -> {
                 node.service().logs().delete(call, name, log.id(), false);
                 return null;
             });

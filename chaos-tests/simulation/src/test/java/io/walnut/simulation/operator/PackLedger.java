@@ -188,8 +188,9 @@ public final class PackLedger {
                         pack -> check(
                                 !needed.contains(pack.id())
                                         && unusedSinceMs(pack).stream()
-                                                .allMatch(ms ->
-                                                        hasPassed(delayBeganMs.getOrDefault(pack.id(), ms) + delayMs, pack.index())),
+                                                .allMatch(ms -> hasPassed(
+                                                        delayBeganMs.getOrDefault(pack.id(), ms) + delayMs,
+                                                        pack.index())),
                                 "an unused pack stays for tier.delete-delay",
                                 () -> "a node deletes " + pack
                                         + unusedSinceMs(pack)

@@ -43,11 +43,11 @@ final class GroupChanges {
     }
 
     private long latestEndOfLease() {
-        return scene.scheduler.millis() + LEASE_MS + model.clockSlackMs;
+        return scene.scheduler.millis() + LEASE_MS + model.clocks.totalSlack();
     }
 
     void change(RandomGenerator random) throws Exception {
-        if (workerEndsMs > 0 && scene.scheduler.millis() - model.clockSlackMs <= workerEndsMs) {
+        if (workerEndsMs > 0 && scene.scheduler.millis() - model.clocks.totalSlack() <= workerEndsMs) {
             return;
         }
         switch (random.nextInt(positions().isEmpty() ? 3 : 10)) {
@@ -172,7 +172,7 @@ final class GroupChanges {
             var _ = service.cursors().lease(call, ROSTER, Command.ANY_LOG, "w1", "w1", LEASE_MS, Command.NO_EPOCH);
         });
         workerEndsMs = latestEndOfLease();
-        if (!leased || model.clockSlackMs > 0) {
+        if (!leased || model.clocks.totalSlack() > 0) {
             return;
         }
         boolean deletes = random.nextBoolean();
@@ -190,7 +190,7 @@ final class GroupChanges {
             return true;
         });
         check(
-                scene.scheduler.millis() + model.clockSlackMs >= beganMs + LEASE_MS
+                scene.scheduler.millis() + model.clocks.totalSlack() >= beganMs + LEASE_MS
                         || ((!change.isFinal() || change.code() == Code.REFUSED)
                                 && seen.stream()
                                         .allMatch(each -> each.group.aliveMembers() == 1

@@ -302,7 +302,7 @@ public final class GrowingMap implements Activity {
 
     private boolean isInWindow(FirstAttempt first) {
         return first.partitionZero.exists()
-                && scene.scheduler.millis() + model.clockSlackMs
+                && scene.scheduler.millis() + model.clocks.totalSlack()
                         < first.beganMs + Duration.ofDays(1).toMillis();
     }
 

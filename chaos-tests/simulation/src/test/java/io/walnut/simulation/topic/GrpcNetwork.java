@@ -80,6 +80,7 @@ final class GrpcNetwork {
         try {
             SocketlessServer.Answer answer = client.callAt(
                     node,
+                    scene.reasons(),
                     (running, call) -> servers.computeIfAbsent(
                                     running, _ -> new SocketlessServer(running.service(), id -> id + PORT))
                             .serve(method, request, call));

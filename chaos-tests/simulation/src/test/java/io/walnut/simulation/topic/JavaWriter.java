@@ -14,6 +14,7 @@ import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.simulation.workload.SmallHeap;
 import io.walnut.wal.record.BatchWriter;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -89,7 +90,8 @@ final class JavaWriter implements TopicWriter {
             return Reply.of(call.get());
         } catch (WalnutException e) {
             Code code = Code.valueOf(e.code().name().replace("ERROR_CODE_", ""));
-            return new Reply<>(null, code, e.getMessage(), !e.retryable(), e.mayHaveBeenApplied());
+            boolean isFinal = !e.retryable() && !(code == Code.HEAP_FULL && SmallHeap.mayRefuse(scene));
+            return new Reply<>(null, code, e.getMessage(), isFinal, e.mayHaveBeenApplied());
         } finally {
             recent.add(new PastCall(index, scene.scheduler.millis()));
         }

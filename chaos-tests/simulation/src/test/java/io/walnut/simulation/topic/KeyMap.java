@@ -96,11 +96,13 @@ public final class KeyMap {
     boolean mayBeAbsent(ModelRecord record) {
         return !record.isLive()
                 || record.payload.value() == null
-                || record.expiresMs() - model.clockSlackMs <= scene.scheduler.millis();
+                || record.expiresMs() - model.clocks.totalSlack() <= scene.scheduler.millis();
     }
 
     boolean mayBePresent(ModelRecord record, long sinceMs) {
-        return record.isLive() && record.payload.value() != null && record.expiresMs() >= sinceMs - model.clockSlackMs;
+        return record.isLive()
+                && record.payload.value() != null
+                && record.expiresMs() >= sinceMs - model.clocks.totalSlack();
     }
 
     /** Includes removed records. */

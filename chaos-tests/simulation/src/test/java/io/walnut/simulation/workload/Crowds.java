@@ -3,15 +3,12 @@ package io.walnut.simulation.workload;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.AppendReceipt;
-import io.walnut.node.service.Consistency;
 import io.walnut.node.service.CursorUpdate;
-import io.walnut.node.service.LogOperations;
 import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Model;
-import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
@@ -164,7 +161,8 @@ public final class Crowds implements Activity {
 
     private boolean isInWindow(Sent sent) {
         return sent.record.log.exists()
-                && scene.scheduler.millis() + model.clocks.slackSince(sent.record.appendedIndex) < sent.record.appendedMs + sent.windowMs;
+                && scene.scheduler.millis() + model.clocks.slackSince(sent.record.appendedIndex)
+                        < sent.record.appendedMs + sent.windowMs;
     }
 
     private void repeatKey(Sent first, boolean sameRecords) throws Exception {

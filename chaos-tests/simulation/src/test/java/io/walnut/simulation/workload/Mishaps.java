@@ -131,7 +131,6 @@ public record Mishaps(Scene scene) implements Activity {
                         + " for a while.");
                 node.environment.setClockError(ahead ? error : error.negated());
             }
-            scene.model.clockSlackMs += 2 * error.toMillis();
             scene.model.clocks.goWrong(
                     ahead ? error.toMillis() : -error.toMillis(),
                     !all && scene.group.connected().size() == 3);

@@ -66,6 +66,13 @@ public final class Reasons {
         return must(Code.OFFSET_BEYOND_END, log, found -> offset > found.stableOffset());
     }
 
+    /** Adds the reasons of a call that may or may not be a part of this one, except those for one code. */
+    public void possibly(Reasons other, Code except) {
+        other.all.stream()
+                .filter(reason -> reason.code != except)
+                .forEach(reason -> may(reason.code, reason.condition));
+    }
+
     public Reasons and(Reasons other) {
         all.addAll(other.all);
         return this;

@@ -11,7 +11,7 @@ import java.util.concurrent.ExecutionException;
  * The result or the error of a call, for a client that judges refusals by rules of its own.
  *
  * @param code null if the call has succeeded
- * @param isFinal false after an error that a client would retry
+ * @param isFinal false after an error that a fault has caused
  * @param inDoubt whether an attempt that has failed may have been applied, or may still be
  */
 public record Reply<T>(T value, Code code, String message, boolean isFinal, boolean inDoubt) {
@@ -23,16 +23,16 @@ public record Reply<T>(T value, Code code, String message, boolean isFinal, bool
     }
 
     public static <T> Reply<T> refusal(ServiceException failure) {
-        return new Reply<>(
-                null, failure.code(), failure.getMessage(), !failure.isRetryable(), failure.mayHaveBeenApplied());
+        boolean isFinal = !failure.isRetryable() && failure.code() != Code.HEAP_FULL;
+        return new Reply<>(null, failure.code(), failure.getMessage(), isFinal, failure.mayHaveBeenApplied());
     }
 
-    /** Like {@link SimulatedClient#call(int, SimulatedClient.Request)}. */
+    /** Like {@link SimulatedClient#call(int, Reasons, SimulatedClient.Request)}. */
     public static <T> Reply<T> call(SimulatedClient client, int attempts, SimulatedClient.Request<T> request)
             throws InterruptedException {
         Reply<T> reply;
         try {
-            reply = client.call(attempts, catching(request, attempts > 1));
+            reply = client.call(attempts, reasonsToRetry(client.scene), catching(request, attempts > 1));
         } catch (ServiceException e) {
             reply = refusal(e);
         }
@@ -43,20 +43,30 @@ public record Reply<T>(T value, Code code, String message, boolean isFinal, bool
     public static <T> Reply<T> callAt(SimulatedClient client, SimulatedNode node, SimulatedClient.Request<T> request)
             throws InterruptedException {
         try {
-            return client.callAt(node, catching(request, false));
+            return client.callAt(node, client.scene.reasons(), catching(request, false));
         } catch (ServiceException e) {
             return refusal(e);
         }
     }
 
-    /** Leaves to {@link SimulatedClient} the failures of a node, and the errors that it is to retry. */
+    private static Reasons reasonsToRetry(Scene scene) {
+        return scene.reasons()
+                .may(
+                        Code.OVERLOADED,
+                        () -> scene.model.logs().stream()
+                                .anyMatch(log -> log.hasQuota() || log.stableOffset() < log.end));
+    }
+
+    /** Leaves to {@link SimulatedClient} the failures of a node, a full heap, and the errors that it is to retry. */
     private static <T> SimulatedClient.Request<Reply<T>> catching(SimulatedClient.Request<T> request, boolean retries) {
         return (node, call) -> {
             try {
                 return of(request.send(node, call));
             } catch (ServiceException | ExecutionException e) {
                 ServiceException failure = ServiceException.from(e);
-                if ((retries && failure.isRetryable()) || FAILURES_OF_NODE.contains(failure.code())) {
+                if ((retries && failure.isRetryable())
+                        || failure.code() == Code.HEAP_FULL
+                        || FAILURES_OF_NODE.contains(failure.code())) {
                     throw e;
                 }
                 return refusal(failure);

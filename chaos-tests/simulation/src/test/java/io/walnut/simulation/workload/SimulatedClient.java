@@ -40,7 +40,7 @@ public final class SimulatedClient implements CallContext.Source {
 
     public final String name;
     public final SimulatedEnvironment environment;
-    private final Scene scene;
+    final Scene scene;
     boolean busy;
 
     /** Whether an attempt of the last call may have been applied, or may still be. */
@@ -108,23 +108,6 @@ public final class SimulatedClient implements CallContext.Source {
 
     public <T> T call(Reasons reasons, Request<T> request) throws ServiceException, InterruptedException {
         return call(4, reasons, request);
-    }
-
-    // TEMPORARY
-    public <T> T call(int attempts, Request<T> request) throws ServiceException, InterruptedException {
-        return call(attempts, anything(), request);
-    }
-
-    public <T> T callAt(SimulatedNode node, Request<T> request) throws ServiceException, InterruptedException {
-        return callAt(node, anything(), request);
-    }
-
-    private Reasons anything() {
-        Reasons reasons = scene.reasons();
-        for (Code code : Code.values()) {
-            reasons.may(code, () -> true);
-        }
-        return reasons;
     }
 
     /** For a call that only the state or a fault can refuse. */

@@ -28,7 +28,10 @@ public final class SoleOwner {
     /** Returns when no earlier call can take effect any more. That is so once a later change has been committed. */
     public void awaitEarlierCalls() throws ServiceException, InterruptedException {
         if (inDoubt) {
-            client.callAt(leader(), (node, call) -> node.service().logs().create(call, "marker", Map.of(), true));
+            client.callAt(
+                    leader(),
+                    scene.reasons(),
+                    (node, call) -> node.service().logs().create(call, "marker", Map.of(), true));
             inDoubt = false;
         }
     }

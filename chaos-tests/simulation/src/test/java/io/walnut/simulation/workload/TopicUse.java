@@ -15,6 +15,7 @@ import io.walnut.node.service.TopicPosition;
 import io.walnut.node.service.TopicRouter;
 import io.walnut.node.service.TopicScan;
 import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.model.KnownFault;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -71,8 +72,24 @@ public final class TopicUse implements Activity {
                                 .orElse(0L))
                 .withKeys(new NewBatch.Keys(repeats ? scene.newValue() : null, null, KeyChecks.ABSENT));
         client.say("appends " + records + " to the topic" + (repeats ? " with an idempotency key" : ""));
+        Reasons reasons = scene.reasons()
+                .logOrTopic(Scene.TOPIC)
+                .may(
+                        Code.INVALID_ARGUMENT,
+                        () -> !KnownFault.DELETE_NEEDS_EQUAL_PARTITIONS.isFixed()
+                                && records.stream().anyMatch(record -> record.value() == null)
+                                && model.logsOf(Scene.TOPIC).stream()
+                                                .map(ModelLog::isCompacted)
+                                                .distinct()
+                                                .count()
+                                        > 1);
+        for (int number = 0; number < 3; number++) { // a record may go to any partition
+            reasons.possibly(scene.reasonsToRefuse(Scene.TOPIC + "/" + number, records), Code.LOG_NOT_FOUND);
+        }
         List<TopicRouter.Appended> parts = client.call(
-                repeats ? 4 : 1, (node, call) -> node.service().router().append(call, batch));
+                repeats ? 4 : 1,
+                reasons,
+                (node, call) -> node.service().router().append(call, batch));
         for (WrittenRecord payload : records) {
             check(
                     payload.value() == null

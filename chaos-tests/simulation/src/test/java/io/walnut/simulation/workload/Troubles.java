@@ -16,6 +16,7 @@ public final class Troubles {
     private final Trouble instability;
     private long changes;
     private long jumps;
+    private long lookedNanos;
 
     /** The number of commands that are being held back. */
     int heldCommands;
@@ -46,7 +47,10 @@ public final class Troubles {
                 this::isUnstable);
         all.add(instability);
         add(Duration.ofSeconds(6), () -> scene.group.nodes.stream().anyMatch(node -> node.diskFull), Code.STORAGE_FULL);
-        add(Duration.ofMinutes(1), () -> scene.group.store.failureRate > 0 || scene.group.store.hasDamage(), Code.ARCHIVE_UNAVAILABLE);
+        add(
+                Duration.ofMinutes(1),
+                () -> scene.group.store.failureRate > 0 || scene.group.store.hasDamage(),
+                Code.ARCHIVE_UNAVAILABLE);
         add(Duration.ZERO, () -> scene.model.version() < StateVersion.latest(), Code.REFUSED, Code.UNAVAILABLE);
     }
 
@@ -55,11 +59,9 @@ public final class Troubles {
         all.add(new Trouble(Set.of(codes), aftermath, isPresent));
     }
 
-    /** A jump in time lets all timeouts expire. */
     private boolean isUnstable() {
-        boolean changed = changes != scene.group.changes || jumps != scene.scheduler.jumps();
+        boolean changed = changes != scene.group.changes;
         changes = scene.group.changes;
-        jumps = scene.scheduler.jumps();
         return changed
                 || heldCommands > 0
                 || scene.model.clocks.isAnyWrong()
@@ -69,11 +71,18 @@ public final class Troubles {
 
     /** Must be called at least once while each fault lasts. */
     public void look() {
+        boolean jumped = jumps != scene.scheduler.jumps();
         for (Trouble trouble : all) {
-            if (trouble.isPresent.getAsBoolean()) {
+            // A jump in time lets all timeouts expire, and gives the nodes no time to notice the end of a fault.
+            if (trouble.isPresent.getAsBoolean()
+                    || (jumped
+                            && (trouble.equals(instability)
+                                    || (trouble.aftermath.isPositive() && trouble.untilNanos >= lookedNanos)))) {
                 trouble.untilNanos = scene.scheduler.nanoTime() + trouble.aftermath.toNanos();
             }
         }
+        jumps = scene.scheduler.jumps();
+        lookedNanos = scene.scheduler.nanoTime();
     }
 
     /** Returns whether a fault that can cause a code has been present since a time. */

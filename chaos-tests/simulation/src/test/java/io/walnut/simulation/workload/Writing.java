@@ -203,7 +203,7 @@ public final class Writing implements Activity {
         LogInfo log = writer.describe(Scene.anyLog(random));
         long producerId = Integer.toUnsignedLong(Objects.hash(writer.name, log.id(), scene.group.history));
         if (random.nextInt(3) == 0) {
-            reopen(random, log, producerId + 1);
+            reopen(random, log, producerId + (1L << 32));
             return;
         }
         Result.Opened opened = writer.call(
