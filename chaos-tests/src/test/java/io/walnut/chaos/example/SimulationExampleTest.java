@@ -11,10 +11,8 @@ import io.walnut.client.Walnut;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("full")
 @WalnutCluster(nodes = 3)
 class SimulationExampleTest {
     @Test

@@ -71,7 +71,7 @@ public final class AccessTable {
         return value.isEmpty() ? 0 : ENTRY_BYTES + key.length() + value.length();
     }
 
-    public synchronized void check(Violations violations) {
+    public synchronized void checkInvariants(Violations violations) {
         long bytes = 0;
         for (Map.Entry<String, String> entry : entries.entrySet()) {
             violations.check(!entry.getValue().isEmpty(), "each user and ACL has a value");

@@ -281,7 +281,7 @@ public final class OffsetRanges {
         }
     }
 
-    public void check(Violations violations) {
+    public void checkInvariants(Violations violations) {
         long last = -1;
         long sum = 0;
         for (RangeChunk chunk : chunks) {

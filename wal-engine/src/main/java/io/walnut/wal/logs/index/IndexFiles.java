@@ -76,7 +76,7 @@ public final class IndexFiles implements AutoCloseable {
         return low;
     }
 
-    public void check(Violations violations) {
+    public void checkInvariants(Violations violations) {
         long next = 0;
         for (IndexFile file : list) {
             violations.check(

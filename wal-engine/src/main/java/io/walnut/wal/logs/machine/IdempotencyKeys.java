@@ -156,7 +156,7 @@ final class IdempotencyKeys {
                 : recent.stream().skip(skipped).limit(limit).toList();
     }
 
-    synchronized void check(Violations violations) {
+    synchronized void checkInvariants(Violations violations) {
         violations.checkWithin(
                 storedEnd(), firstNumber, firstNumber + recent.size(), "an idempotency key is in the heap or stored");
         Map<KeyHash, FirstAppend> newest = new HashMap<>();

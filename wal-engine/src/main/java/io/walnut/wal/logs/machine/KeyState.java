@@ -56,9 +56,9 @@ final class KeyState {
         }
     }
 
-    void check(Violations violations) {
-        writes.check(violations);
-        idempotency.check(violations);
+    void checkInvariants(Violations violations) {
+        writes.checkInvariants(violations);
+        idempotency.checkInvariants(violations);
     }
 
     /** Returns this part of an image, which is empty if no batch has had checks. */

@@ -113,7 +113,7 @@ final class RecentKeyWrites {
         return Math.floorMod(number, CAPACITY);
     }
 
-    void check(Violations violations) {
+    void checkInvariants(Violations violations) {
         violations.checkWithin(size, 0, Math.min(count, ring.length), "the recent writes of keys fit into their ring");
     }
 

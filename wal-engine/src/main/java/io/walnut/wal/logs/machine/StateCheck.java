@@ -44,14 +44,15 @@ final class StateCheck {
 
     void run() {
         violations.in("the logs", _ -> checkLogs());
-        violations.in("the names of logs", _ -> index.byName.check(violations, index.byId, index.namedLogs()));
-        violations.in("the needed entries", _ -> index.needed.check(violations));
-        violations.in("the index files", _ -> index.files().check(violations));
-        violations.in("the transactional ids", _ -> index.transactions.check(violations, openTransactions));
+        violations.in("the names of logs",
+                _ -> index.byName.checkInvariants(violations, index.byId, index.namedLogs()));
+        violations.in("the needed entries", _ -> index.needed.checkInvariants(violations));
+        violations.in("the index files", _ -> index.files().checkInvariants(violations));
+        violations.in("the transactional ids", _ -> index.transactions.checkInvariants(violations, openTransactions));
         violations.in("the archive", _ -> checkArchive());
-        violations.in("the keys", _ -> index.keys.check(violations));
-        violations.in("the users and ACLs", _ -> index.access().check(violations));
-        violations.in("the heap's meter", _ -> index.byId.heap.check(violations));
+        violations.in("the keys", _ -> index.keys.checkInvariants(violations));
+        violations.in("the users and ACLs", _ -> index.access().checkInvariants(violations));
+        violations.in("the heap's meter", _ -> index.byId.heap.checkInvariants(violations));
     }
 
     private void checkLogs() {
@@ -67,8 +68,8 @@ final class StateCheck {
         batches += log.batchesInHeap();
         openTransactions += log.openTransactions().size();
         index.checkBounds(log, violations);
-        log.check(violations, index.files(), unpacks);
-        index.needed.check(violations, log);
+        log.checkInvariants(violations, index.files(), unpacks);
+        index.needed.checkInvariants(violations, log);
         violations.check(
                 !log.hasPendingRemovals() || withRemovals.contains(log), "the maintenance knows each pending removal");
         for (ArchivedRange range : log.archived().list()) {
@@ -103,7 +104,7 @@ final class StateCheck {
 
     private void checkArchive() {
         ArchiveIndex archive = index.archive();
-        archive.table.check(violations);
+        archive.table.checkInvariants(violations);
         archive.pages.dropped(Integer.MAX_VALUE, Set.of()).forEach(this::checkPage);
         LogState log = index.byId.get(archive.pages.logId);
         if (log != null && pages.size() < MOST_COUNTED) {

@@ -347,7 +347,7 @@ final class TransactionTable {
     }
 
     /** @param joined the number of open transactions, added up over all logs */
-    void check(Violations violations, long joined) {
+    void checkInvariants(Violations violations, long joined) {
         long bytes = 0;
         long listed = 0;
         for (TransactionInfo known : byId.values()) {

@@ -215,7 +215,7 @@ public final class Cursors {
                 cursor.leaseEpoch());
     }
 
-    void check(Violations violations, OffsetRanges gaps, long endOffset) {
+    void checkInvariants(Violations violations, OffsetRanges gaps, long endOffset) {
         long bytes = 0;
         for (Map.Entry<String, CursorState> cursor : byName.entrySet()) {
             violations.checkWithin(cursor.getValue().offset(), 0, endOffset, "no cursor is beyond the end of its log");
@@ -227,7 +227,7 @@ public final class Cursors {
             violations.check(
                     byName.containsKey(name) && get(name).offset() == queue.offset(),
                     "the cursor of a queue is at its first unfinished job");
-            queue.check(violations, gaps);
+            queue.checkInvariants(violations, gaps);
         });
     }
 }

@@ -129,7 +129,7 @@ public final class HeapMeter {
     }
 
     /** Measures all logs again, and compares the totals. */
-    public void check(Violations violations) {
+    public void checkInvariants(Violations violations) {
         var fresh = new HeapMeter(byId);
         byId.storedInOrder(0).forEachRemaining(log -> fresh.add(log, 1));
         HeapUsage expected = fresh.totals();

@@ -402,7 +402,7 @@ public final class JobQueue {
     }
 
     /** Compares the collections and the counters with the table. */
-    void check(Violations violations, OffsetRanges gaps) {
+    void checkInvariants(Violations violations, OffsetRanges gaps) {
         Map<Long, Integer> byRequest = new TreeMap<>();
         long lockedJobs = 0;
         long jobs = 0;

@@ -887,17 +887,17 @@ public final class LogState extends BatchIndex {
      *
      * @param unpacks whether to check a decoded copy of packed producers
      */
-    public synchronized void check(Violations violations, IndexFiles files, boolean unpacks) {
+    public synchronized void checkInvariants(Violations violations, IndexFiles files, boolean unpacks) {
         OffsetRanges gaps = compaction().removed();
         checkBatches(violations, gaps, files);
         if (producers != null || (unpacks && packedProducers != null)) {
-            producers().check(violations, endOffset());
+            producers().checkInvariants(violations, endOffset());
         }
         if (extras != null) {
-            gaps.check(violations);
-            extras.cursors.check(violations, gaps, endOffset());
+            gaps.checkInvariants(violations);
+            extras.cursors.checkInvariants(violations, gaps, endOffset());
             if (extras.transactions != null) {
-                extras.transactions.check(violations, gaps, endOffset());
+                extras.transactions.checkInvariants(violations, gaps, endOffset());
             }
         }
     }

@@ -78,7 +78,7 @@ public final class LogTransactions {
         return (long) TRANSACTION_BYTES * byProducer.size() + RANGE_BYTES * ranges;
     }
 
-    void check(Violations violations, OffsetRanges gaps, long endOffset) {
+    void checkInvariants(Violations violations, OffsetRanges gaps, long endOffset) {
         NavigableSet<Long> first = new TreeSet<>();
         long count = 0;
         for (OpenTransaction open : byProducer.values()) {

@@ -120,7 +120,7 @@ public final class LogsByName {
     }
 
     /** Checks that the blocks are sorted, and hold this many existing logs. */
-    public void check(Violations violations, LogsById byId, int namedLogs) {
+    public void checkInvariants(Violations violations, LogsById byId, int namedLogs) {
         byte[] last = LOWEST;
         long count = 0;
         for (Map.Entry<byte[], LogState[]> block : blocks.entrySet()) {

@@ -60,7 +60,7 @@ public final class NeededLsns {
         return size == 0 ? Optional.empty() : Optional.of(heap[0]);
     }
 
-    public synchronized void check(Violations violations) {
+    public synchronized void checkInvariants(Violations violations) {
         for (int at = 0; at < size; at++) {
             violations.check(
                     heap[at].heapPlace == at && heap[(at - 1) / 2].neededLsn <= heap[at].neededLsn,
@@ -68,7 +68,7 @@ public final class NeededLsns {
         }
     }
 
-    public synchronized void check(Violations violations, LogState log) {
+    public synchronized void checkInvariants(Violations violations, LogState log) {
         violations.checkEqual(log.neededLsn, log.firstNeeded(), "the WAL keeps the first batch of each log");
         violations.check(
                 log.neededLsn == LogState.NEEDS_NONE || (log.heapPlace < size && log.equals(heap[log.heapPlace])),

@@ -217,7 +217,7 @@ public final class PackTable {
         return heapBytes;
     }
 
-    public synchronized void check(Violations violations) {
+    public synchronized void checkInvariants(Violations violations) {
         PackId last = PackId.NONE;
         long packs = 0;
         long stored = 0;

@@ -149,7 +149,7 @@ public final class ProducerState {
         return 0;
     }
 
-    void check(Violations violations, long endOffset) {
+    void checkInvariants(Violations violations, long endOffset) {
         long sequence = window.isEmpty() ? 0 : window.getFirst().sequence;
         long offset = 0;
         for (Accepted batch : window) {

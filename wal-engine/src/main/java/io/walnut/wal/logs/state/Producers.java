@@ -211,11 +211,11 @@ public final class Producers {
         return heapBytes;
     }
 
-    void check(Violations violations, long endOffset) {
+    void checkInvariants(Violations violations, long endOffset) {
         long bytes = EMPTY_BYTES;
         int named = 0;
         for (ProducerState producer : byId.values()) {
-            producer.check(violations, endOffset);
+            producer.checkInvariants(violations, endOffset);
             bytes += producer.heapBytes();
             named += producer.isOpened() ? 1 : 0;
         }
