@@ -79,7 +79,9 @@ class KeyCompactionTest {
 
         void apply(Command command) {
             commands.add(command.encode());
-            assertThat(index.apply(commands.size() - 1L, commands.getLast())).isNotInstanceOf(Result.Rejected.class);
+            if (index.apply(commands.size() - 1L, commands.getLast()) instanceof Result.Rejected rejected) {
+                throw new Refused(rejected);
+            }
         }
 
         LogInfo info() {
@@ -506,9 +508,18 @@ class KeyCompactionTest {
                 () -> Instant.ofEpochMilli(log.now),
                 log.unstored);
 
+        // From state 4 on, the state refuses the command. Before it, the leader must notice the change.
         assertThatThrownBy(() -> compaction.run(false))
-                .isInstanceOf(ConcurrentModificationException.class)
+                .isInstanceOf(version < 4 ? ConcurrentModificationException.class : Refused.class)
                 .hasMessageContaining("meanwhile; compact it again");
         assertThat(log.read(0, 1_000, null)).containsExactly(1L, 2L, 3L);
+    }
+
+    private static final class Refused extends RuntimeException {
+        private static final long serialVersionUID = 1;
+
+        Refused(Result.Rejected result) {
+            super(result.rejection().message());
+        }
     }
 }
