@@ -90,7 +90,7 @@ final class BackupSet {
             boolean stored = has(pack.id());
             if (stored || scene.group.store.isIntact(pack.name())) {
                 packs.add(pack.id());
-                mostBytes += stored && !full && made.size() < 8 ? 0 : pack.bytes();
+                mostBytes += !full && made.size() < 8 && mustBeReused(pack.id()) ? 0 : pack.bytes();
             } else if (!usage.isUnused()) {
                 lost.add(pack.id());
             }
@@ -134,6 +134,15 @@ final class BackupSet {
     boolean has(PackId pack) {
         return made.values().stream().anyMatch(backup -> backup.packs.contains(pack))
                 || Files.exists(location.path("archived/" + pack.fileName()));
+    }
+
+    /** An older state stores a pack as blocks, and a backup replaces a block that the location has lost. */
+    private boolean mustBeReused(PackId pack) {
+        return Files.exists(location.path("archived/" + pack.fileName()))
+                || made.values().stream()
+                        .filter(backup -> backup.packs.contains(pack))
+                        .anyMatch(
+                                backup -> backup.objects.stream().map(location::path).allMatch(Files::exists));
     }
 
     /** Repeats the last backup, which replaces it. */
