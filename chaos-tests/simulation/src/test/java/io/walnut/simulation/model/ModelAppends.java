@@ -124,7 +124,8 @@ final class ModelAppends {
         KeyedBatch first = key == null ? null : keyed.get(key.id());
         long repeats = -1;
         if (first != null) {
-            // The delivery of a web hook has no hash, and repeats by its key alone. Its writer judges whether that was asked for.
+            // The delivery of a web hook has no hash, and repeats by its key alone. Its writer judges whether that was
+            // asked for.
             boolean same = key.contentHash() == 0 || first.records.equals(payloads(item));
             long slackMs = model.clocks.slackSince(first.index);
             if (model.nowMs + slackMs < first.expiresMs) {

@@ -141,8 +141,8 @@ final class BackupSet {
         return Files.exists(location.path("archived/" + pack.fileName()))
                 || made.values().stream()
                         .filter(backup -> backup.packs.contains(pack))
-                        .anyMatch(
-                                backup -> backup.objects.stream().map(location::path).allMatch(Files::exists));
+                        .anyMatch(backup ->
+                                backup.objects.stream().map(location::path).allMatch(Files::exists));
     }
 
     /** Repeats the last backup, which replaces it. */

@@ -44,8 +44,8 @@ final class StateCheck {
 
     void run() {
         violations.in("the logs", _ -> checkLogs());
-        violations.in("the names of logs",
-                _ -> index.byName.checkInvariants(violations, index.byId, index.namedLogs()));
+        violations.in(
+                "the names of logs", _ -> index.byName.checkInvariants(violations, index.byId, index.namedLogs()));
         violations.in("the needed entries", _ -> index.needed.checkInvariants(violations));
         violations.in("the index files", _ -> index.files().checkInvariants(violations));
         violations.in("the transactional ids", _ -> index.transactions.checkInvariants(violations, openTransactions));
