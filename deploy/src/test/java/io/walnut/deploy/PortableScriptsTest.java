@@ -140,7 +140,7 @@ class PortableScriptsTest {
                 != 0) {
             Prerequisites.missing("ShellCheck: install the package shellcheck");
         }
-        List<String> command = new ArrayList<>(List.of("shellcheck", "--severity=warning"));
+        List<String> command = new ArrayList<>(List.of("shellcheck", "--severity=warning", "--external-sources"));
         scripts().forEach(script -> command.add(script.toString()));
 
         Shell.Ended ended = Shell.run(Map.of(), "", command);
