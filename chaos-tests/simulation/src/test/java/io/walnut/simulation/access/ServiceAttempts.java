@@ -350,30 +350,11 @@ record ServiceAttempts(Scene scene) {
                 random,
                 List.of(
                         read("reads " + log, reads, (service, call) -> {
-                            long end = scene.model
-                                    .find(log)
-                                    .map(ModelLog::stableOffset)
-                                    .orElse(0L);
-                            service.reads()
-                                    .read(
-                                            call,
-                                            new ReadSpec(log, ANY, end, NOW, null, null, true),
-                                            1,
-                                            0,
-                                            new IgnoredPages());
+                            service.reads().read(call, fromEnd(log), 1, 0, new IgnoredPages());
                             return true;
                         }),
                         read("tails " + log, reads, (service, call) -> {
-                            long end = scene.model
-                                    .find(log)
-                                    .map(ModelLog::stableOffset)
-                                    .orElse(0L);
-                            service.reads()
-                                    .tail(
-                                            call,
-                                            new ReadSpec(log, ANY, end, NOW, null, null, true),
-                                            10,
-                                            new IgnoredPages());
+                            service.reads().tail(call, fromEnd(log), 10, new IgnoredPages());
                             return true;
                         }),
                         read(
@@ -498,6 +479,11 @@ record ServiceAttempts(Scene scene) {
                                 .showing(_ -> scene.model.accessAt(scene.model.index()).keySet().stream()
                                         .filter(key -> key.startsWith("user\0"))
                                         .toList())));
+    }
+
+    private ReadSpec fromEnd(String log) {
+        long end = scene.model.find(log).map(ModelLog::stableOffset).orElse(0L);
+        return new ReadSpec(log, ANY, end, NOW, null, null, true);
     }
 
     /** Ends a tail after its first page. */

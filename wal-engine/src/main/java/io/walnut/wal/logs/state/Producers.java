@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
  * decision, so forgetting a producer too early cannot cause a duplicate. Kafka's producers give up this protection with
  * {@code Command.ANY_SEQUENCE}.
  *
- * <p>A batch that a resolve has reported as not appended is still refused after its producer is forgotten. Once a log has had more than
- * 10,000 producers, it may also refuse the retry of a new producer's first batch.
+ * <p>A batch that a resolve has reported as not appended is still refused after its producer is forgotten, provided that the log has grown
+ * since that producer began. Once a log has had more than 10,000 producers, it may also refuse the retry of a new producer's first batch.
  */
 public final class Producers {
     /** Maximum number of producers that a log remembers. Beyond that, it forgets the one that was used least recently. */
