@@ -90,7 +90,10 @@ public final class QueueConsumer implements AutoCloseable {
             return this;
         }
 
-        /** Sets how long a job may run before its handler is interrupted and the attempt fails. The default is an hour. */
+        /**
+         * Sets how long a job may run before its handler is interrupted and the attempt fails. The default is an hour. The time of an outage
+         * does not count. After twice the limit, the handler is interrupted in any case.
+         */
         public Builder timeLimit(Duration limit) {
             if (JobQueue.millis(limit) == 0) {
                 throw ClientErrors.invalid("the time limit is " + limit + "; expected 1 ms or more");

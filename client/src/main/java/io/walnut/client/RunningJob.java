@@ -28,6 +28,14 @@ final class RunningJob {
 
     private static final Duration SLOT_PAUSE = Duration.ofMillis(100);
 
+    /** The extensions of a lock also show whether the cluster can be reached, so a short time limit makes them more frequent. */
+    private static final int EXTENSIONS_IN_TIME_LIMIT = 20;
+
+    private static final long SHORTEST_PROBE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+    /** An extension that takes longer than this has met an outage. */
+    private static final long SLOW_EXTENSION_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
     /** What the jobs of one consumer share. */
     record Context(JobQueue queue, JobResults results, JobSlots slots, Duration timeLimit, Duration cleanupTime) {}
 
@@ -42,6 +50,8 @@ final class RunningJob {
 
     private enum Cancellation {
         TIME_LIMIT,
+        /** The time limit has passed twice, but the cluster was out of reach for most of that time. */
+        OUTAGE,
         STOP,
         LOCK_LOST
     }
@@ -51,16 +61,18 @@ final class RunningJob {
     private final JobQueue queue;
     private final JobSlots slots;
     private final List<String> receipt;
+    private final long extensionIntervalNanos;
 
     // Guarded by this.
     private Phase phase = Phase.TAKEN;
     private long phaseNanos = System.nanoTime();
     private long lockedNanos = phaseNanos;
+    private long reachedNanos = phaseNanos;
     private @Nullable Thread thread;
     private @Nullable Cancellation cancelled;
     private long cancelledNanos;
     private boolean lockLost;
-    private boolean hadOutage;
+    private long earlierOutagesNanos;
 
     RunningJob(Context context, Job job) {
         this.context = context;
@@ -68,6 +80,8 @@ final class RunningJob {
         this.slots = context.slots();
         this.job = job;
         this.receipt = List.of(job.receipt());
+        long probeNanos = TimeUnit.NANOSECONDS.convert(context.timeLimit()) / EXTENSIONS_IN_TIME_LIMIT;
+        this.extensionIntervalNanos = Math.min(job.lock().toNanos() / 3, Math.max(SHORTEST_PROBE_NANOS, probeNanos));
     }
 
     /** Runs the handler and settles the job. Returns false if the handler was stuck, in which case its outcome is dropped. */
@@ -168,7 +182,7 @@ final class RunningJob {
     /** Settles a job whose handler has been interrupted. */
     void settleCancelled() {
         Cancellation reason = cancelled();
-        if (reason == Cancellation.TIME_LIMIT && hasSeenOutage()) {
+        if (reason == Cancellation.OUTAGE) {
             postpone("the job has reached its time limit, but may have been waiting for the cluster");
         } else if (reason == Cancellation.TIME_LIMIT) {
             release("the job has exceeded its time limit of "
@@ -242,6 +256,8 @@ final class RunningJob {
         if (phase != Phase.HANDLING) {
             return null;
         }
+        long limitNanos = TimeUnit.NANOSECONDS.convert(context.timeLimit());
+        long pastLimitNanos = nowNanos - phaseNanos - limitNanos;
         if (cancelled != null) {
             if (nowNanos - cancelledNanos > context.cleanupTime().toNanos()) {
                 phase = Phase.STUCK;
@@ -249,8 +265,10 @@ final class RunningJob {
             }
         } else if (lockLost) {
             cancel(Cancellation.LOCK_LOST);
-        } else if (nowNanos - phaseNanos > TimeUnit.NANOSECONDS.convert(context.timeLimit())) {
+        } else if (pastLimitNanos > outagesNanos(nowNanos)) {
             cancel(Cancellation.TIME_LIMIT);
+        } else if (pastLimitNanos > limitNanos) {
+            cancel(Cancellation.OUTAGE);
         } else if (graceIsOver) {
             cancel(Cancellation.STOP);
         }
@@ -276,19 +294,22 @@ final class RunningJob {
         return lockLost;
     }
 
-    /** Returns whether a third of the lock has passed. An interrupted handler keeps it, so that the next attempt waits for its cleanup. */
+    /** An interrupted handler keeps its lock, so that the next attempt waits for its cleanup. */
     synchronized boolean needsExtension(long nowNanos) {
-        return !lockLost && nowNanos - lockedNanos >= job.lock().toNanos() / 3;
+        return !lockLost && nowNanos - lockedNanos >= extensionIntervalNanos;
     }
 
-    /** Returns whether the cluster has been out of reach for so long that the lock could not be extended in time. */
-    private synchronized boolean hasSeenOutage() {
-        return hadOutage || System.nanoTime() - lockedNanos > job.lock().toNanos();
+    /** Returns for how long the job may have been waiting for the cluster. An outage may have begun just after the last extension. */
+    private long outagesNanos(long nowNanos) {
+        long silenceNanos = nowNanos - reachedNanos;
+        return earlierOutagesNanos + (silenceNanos > extensionIntervalNanos + SLOW_EXTENSION_NANOS ? silenceNanos : 0);
     }
 
     synchronized void extended(long askedNanos) {
-        hadOutage = hasSeenOutage();
+        long nowNanos = System.nanoTime();
+        earlierOutagesNanos = outagesNanos(nowNanos);
         lockedNanos = askedNanos;
+        reachedNanos = nowNanos;
     }
 
     @Override

@@ -246,6 +246,53 @@ class QueueConsumerTest extends WithNode {
         assertThat(queue().take(1, PATIENCE)).extracting(Job::attempt).containsExactly(1);
     }
 
+    /** The job needs 3 s of its own, and first waits 3 s for the cluster. The lock would last for 30 s. */
+    @Test
+    void aShortOutageDoesNotPushAJobOverItsTimeLimit() throws Exception {
+        walnut.createLog(out);
+        input(1);
+        var network = new Network();
+        QueueConsumer.Handler handler = job -> {
+            network.failsSettlements = true;
+            try {
+                Thread.sleep(3_000);
+            } finally {
+                network.failsSettlements = false;
+            }
+            Thread.sleep(3_000);
+            return copy(job);
+        };
+        try (Walnut other = network.connect(endpoint);
+                var _ = other.queue(in, in)
+                        .consumer(handler)
+                        .timeLimit(Duration.ofSeconds(5))
+                        .start()) {
+            await(() -> values(out).size() + queue().describe().deadLetters() > 0);
+        }
+        assertThat(values(out)).hasSize(1);
+    }
+
+    @Test
+    void aJobThatHangsUsesItsAttemptAlthoughThereWasAnOutage() throws Exception {
+        input(1);
+        var network = new Network();
+        QueueConsumer.Handler handler = job -> {
+            network.failsSettlements = runs.get() == 0;
+            Thread.sleep(1_000);
+            network.failsSettlements = false;
+            return block(job);
+        };
+        try (Walnut other = network.connect(endpoint);
+                var _ = other.queue(in, in)
+                        .consumer(handler)
+                        .timeLimit(Duration.ofSeconds(6))
+                        .start()) {
+            await(() -> queue().describe().deadLetters() == 1);
+        }
+        assertThat(network.failedSettlements).hasPositiveValue();
+        assertThat(runs).hasValue(1);
+    }
+
     @Test
     void aLeaderThatCannotReturnJobsGetsARelease() throws Exception {
         input(2);
