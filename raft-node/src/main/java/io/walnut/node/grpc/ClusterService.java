@@ -1,6 +1,7 @@
 package io.walnut.node.grpc;
 
 import io.grpc.stub.StreamObserver;
+import io.walnut.node.service.CallContext;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.status.StatusMessages;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
@@ -19,6 +20,11 @@ final class ClusterService extends ClusterServiceGrpc.ClusterServiceImplBase {
 
     @Override
     public void status(StatusRequest request, StreamObserver<StatusResponse> client) {
-        errors.answer(client, () -> StatusMessages.response(service.status(CallContexts.current())));
+        CallContext call = CallContexts.current();
+        errors.answer(
+                client,
+                () -> StatusMessages.response(service.status(call)).toBuilder()
+                        .setUnrestricted(!call.caller().access().checksPermissions())
+                        .build());
     }
 }

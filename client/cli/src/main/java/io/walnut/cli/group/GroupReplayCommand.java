@@ -57,6 +57,13 @@ final class GroupReplayCommand extends ClientCommand {
     String to;
 
     @Option(
+            names = "--log",
+            paramLabel = "LOG",
+            description =
+                    "Accept only letters from this log or topic, even if their records are gone. Can be repeated.")
+    List<String> named = List.of();
+
+    @Option(
             names = "--force",
             description = "Replay even into a log that is compacted or has other consumers. Includes --skip.")
     boolean force;
@@ -108,7 +115,7 @@ final class GroupReplayCommand extends ClientCommand {
             throw new BadInputException("--to names the dead-letter log itself; expected another log");
         }
         try {
-            var origins = new LetterOrigins(walnut, group, letters);
+            var origins = new LetterOrigins(walnut, group, letters, named);
             for (LogDetails log : logs) {
                 new LogReplay(walnut, origins, log, target).run();
             }
@@ -227,6 +234,7 @@ final class GroupReplayCommand extends ClientCommand {
         private Original original(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException {
             var inLetter =
                     new Original(stored.offset(), letter.log(), DeadLetter.original(stored), name, stored.offset());
+            origins.requireNamed(letter);
             if (target != null && letter.complete()) {
                 return inLetter; // the letter decides neither what is read nor where it goes
             }
@@ -240,12 +248,28 @@ final class GroupReplayCommand extends ClientCommand {
                     throw new BadLetterException(
                             "it was too large to hold its record, and log '" + letter.log() + "' no longer has that");
                 }
+                requireTrusted(letter, stored);
                 unchecked++;
                 return inLetter;
             }
             boolean compacted = target == null ? origin.settings().compactByKey() : compactedTarget;
             Record record = compacted ? source.record() : source.record().withoutTimeToLive();
             return new Original(stored.offset(), letter.log(), record, letter.log(), source.offset());
+        }
+
+        /** Such a letter is usually genuine, so {@code --force} does not pass over it. */
+        private void requireTrusted(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException {
+            if (origins.isTrusted()) {
+                return;
+            }
+            String reason = "its record in log '" + letter.log() + "' is gone or not readable";
+            if (skip) {
+                throw new BadLetterException(reason);
+            }
+            flush(stored.offset());
+            throw new BadInputException("cannot check the letter at offset " + stored.offset() + " of '" + name + "': "
+                    + reason + "; if you trust all clients that may append to '" + name
+                    + "', add --log with the name of that log or its topic; otherwise use --to or --skip");
         }
 
         /** Replays the pending records, whose letters are all below {@code next}. */

@@ -1,5 +1,7 @@
 package io.walnut.cli.group;
 
+import io.walnut.cli.log.Partitions;
+import io.walnut.cli.output.BadInputException;
 import io.walnut.client.DeadLetter;
 import io.walnut.client.LogDetails;
 import io.walnut.client.LogReader;
@@ -7,19 +9,30 @@ import io.walnut.client.ReadOptions;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.protocol.v1.ClusterServiceGrpc;
+import io.walnut.protocol.v1.StatusRequest;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * Checks what the dead letters of a group say about their origin. Any client that may append to a dead-letter log can write these headers,
- * whereas a replay reads and appends with the permissions of an operator.
+ * whereas a replay reads and appends with the permissions of an operator. Where clients have different permissions, the operator must
+ * therefore name a log if the choice would otherwise be left to a letter.
  */
 final class LetterOrigins {
+    /** The description of a group lists no more. */
+    private static final int MAX_LISTED_TOPICS = 20;
+
     private final Walnut walnut;
     private final String group;
     private final String letters;
+    private final Set<String> named = new HashSet<>();
+    private final boolean unrestricted;
     private final Map<String, LogDetails> confirmed = new HashMap<>();
 
     /** Says why one letter cannot be replayed. The message may quote the letter. */
@@ -31,18 +44,40 @@ final class LetterOrigins {
         }
     }
 
-    /** @param letters the dead-letter log or topic, or one of its partitions */
-    LetterOrigins(Walnut walnut, String group, String letters) {
+    /**
+     * @param letters the dead-letter log or topic, or one of its partitions
+     * @param named the logs and topics that the operator allows the letters to name, or empty
+     */
+    LetterOrigins(Walnut walnut, String group, String letters, List<String> named) {
         this.walnut = walnut;
         this.group = group;
         this.letters = letters;
+        named.forEach(name -> this.named.addAll(Partitions.orLog(walnut, name)));
+        this.unrestricted = walnut.admin()
+                .call(ClusterServiceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance())
+                .getUnrestricted();
+    }
+
+    /** Returns whether the content of a letter may be appended to the log that it names, although its record cannot be compared. */
+    boolean isTrusted() {
+        return unrestricted || !named.isEmpty();
+    }
+
+    /** Throws if the operator has named logs, and the letter names another one. */
+    void requireNamed(DeadLetter letter) throws BadLetterException {
+        if (!named.isEmpty() && !named.contains(letter.log())) {
+            throw new BadLetterException("it names log '" + letter.log() + "', which --log does not include");
+        }
     }
 
     /** Returns the log that a letter names, if the group's letters can come from there. */
-    LogDetails log(DeadLetter letter) throws BadLetterException {
+    LogDetails log(DeadLetter letter) throws BadLetterException, BadInputException {
         LogDetails log = confirmed.get(letter.log());
         if (log == null) {
             log = confirm(letter.log());
+            if (confirmed.isEmpty() && !isTrusted()) {
+                requireSingleOrigin();
+            }
             confirmed.put(letter.log(), log);
         }
         return log;
@@ -58,21 +93,37 @@ final class LetterOrigins {
         if (!log.cursors().containsKey(group)) {
             throw new BadLetterException("it names log '" + name + "', which group '" + group + "' does not read");
         }
+        if (!maySendLettersHere(name)) {
+            throw new BadLetterException(
+                    "it names log '" + name + "', whose queue does not send its dead letters to '" + letters + "'");
+        }
+        return log;
+    }
+
+    private boolean maySendLettersHere(String logOrTopic) {
         try {
-            String expected = walnut.queue(name, group).describe().deadLetterLog();
-            if (!letters.equals(expected)
-                    && !letters.replaceFirst("/[0-9]+$", "").equals(expected)) {
-                throw new BadLetterException(
-                        "it names log '" + name + "', whose queue does not send its dead letters to '" + letters + "'");
-            }
-            return log;
-        } catch (WalnutException.QueueNotFound e) {
-            return log; // only the workers know their dead-letter log
+            String expected = walnut.queue(logOrTopic, group).describe().deadLetterLog();
+            return letters.equals(expected)
+                    || letters.replaceFirst("/[0-9]+$", "").equals(expected);
+        } catch (WalnutException.QueueNotFound | WalnutException.LogNotFound e) {
+            return true; // only the workers know their dead-letter log
+        }
+    }
+
+    /** A client that may consume a log can give any group a position there, so a position alone proves nothing. */
+    private void requireSingleOrigin() throws BadInputException {
+        List<String> topics = walnut.groups().describe(group).summary().topics();
+        List<String> origins = topics.size() < MAX_LISTED_TOPICS
+                ? topics.stream().filter(this::maySendLettersHere).toList()
+                : topics;
+        if (origins.size() > 1) {
+            throw new BadInputException("the letters of group '" + group + "' can come from several logs ("
+                    + String.join(", ", origins) + "); name each log or topic that may get records with --log");
         }
     }
 
     /** Returns the record that a letter names, or empty if it is gone or the operator may not read it. */
-    Optional<StoredRecord> record(DeadLetter letter, StoredRecord stored) throws BadLetterException {
+    Optional<StoredRecord> record(DeadLetter letter, StoredRecord stored) throws BadLetterException, BadInputException {
         LogDetails log = log(letter);
         if (log.log().created().isAfter(stored.timestamp()) && letter.offset() >= log.stableOffset()) {
             return Optional.empty(); // the letter is from an earlier log of that name

@@ -1,0 +1,132 @@
+package io.walnut.cli.access;
+
+import static io.walnut.testing.Await.await;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.common.hash.Hashing;
+import io.walnut.client.Header;
+import io.walnut.client.Job;
+import io.walnut.client.JobQueue;
+import io.walnut.client.LogSettings;
+import io.walnut.client.QueueSettings;
+import io.walnut.client.Record;
+import io.walnut.node.net.FreePorts;
+import io.walnut.node.security.SecureCluster;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A consumer cannot use an operator's replay to append to a log that it may only consume. */
+@Tag("full")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class ReplayPermissionsTest {
+    private SecureCluster cluster;
+    private SecureClients admin;
+    private SecureClients user;
+
+    @BeforeAll
+    void start(@TempDir Path directory) throws Exception {
+        String rules = """
+                rights:
+                - {who: "client:user", logs: "in-*", verbs: [read, consume]}
+                - {who: "client:user", logs: "dead-*", verbs: [append, create]}
+                tokens:
+                - {who: "admin:root", sha256: "%s"}
+                - {who: "client:user", sha256: "%s"}
+                """.formatted(
+                        Hashing.sha256().hashString("token-of-root", UTF_8),
+                        Hashing.sha256().hashString("token-of-user", UTF_8));
+        cluster = new SecureCluster(directory, 1, rules);
+        List<Integer> ports = FreePorts.onLoopback(2);
+        cluster.start(1, Map.of("rest.port", "" + ports.get(0), "kafka.port", "" + ports.get(1)));
+        admin = new SecureClients(cluster, ports.get(0), ports.get(1), "token-of-root");
+        user = new SecureClients(cluster, ports.get(0), ports.get(1), "token-of-user");
+    }
+
+    @AfterAll
+    void stop() {
+        user.close();
+        admin.close();
+        cluster.close();
+    }
+
+    /** The operator appends a record to a new topic, and the user makes it a dead letter. */
+    private void rejectOne(String topic, String group, String letters) {
+        admin.java.partitioned(topic).create(1, LogSettings.KEEP_ALL);
+        admin.java.createLogIfAbsent(letters);
+        long before = end(letters);
+        admin.java.append(topic, Record.of("genuine".getBytes(UTF_8)));
+        JobQueue queue = user.java.queue(topic, group);
+        queue.create(QueueSettings.DEFAULTS.withDeadLetterLog(letters));
+        queue.reject(
+                queue.take(1, Duration.ofSeconds(30)).stream().map(Job::receipt).toList(), "failed");
+        await(() -> end(letters) > before);
+    }
+
+    private long end(String log) {
+        return admin.java.describe(log).endOffset();
+    }
+
+    private static Record forgedLetter(String log, String group) {
+        return Record.of("forged".getBytes(UTF_8))
+                .withHeaders(
+                        Stream.of("log=" + log, "offset=0", "group=" + group, "attempts=1", "error=", "complete=true")
+                                .map(field -> field.split("=", 2))
+                                .map(field -> Header.of("walnut-dead-letter-" + field[0], field[1].getBytes(UTF_8)))
+                                .toArray(Header[]::new));
+    }
+
+    @Test
+    void aLetterWhoseRecordIsGoneIsReplayedOnlyIntoALogThatTheOperatorNames() throws Exception {
+        rejectOne("in-gone", "gone", "dead-gone");
+        admin.command("group replay gone dead-gone");
+        admin.java.trim("in-gone/0", 1);
+        user.java.append("dead-gone", forgedLetter("in-gone/0", "gone"));
+
+        for (String options : List.of("", " --force", " --dry-run")) {
+            assertThatThrownBy(() -> admin.command("group replay gone dead-gone" + options))
+                    .hasMessageContainingAll("the letter at offset 1 of 'dead-gone'", "is gone", "--log");
+        }
+        assertThat(admin.command("group replay gone dead-gone --skip --dry-run"))
+                .contains("would skip");
+        assertThat(end("in-gone/0")).isEqualTo(2);
+
+        admin.command("group replay gone dead-gone --log in-gone");
+        assertThat(end("in-gone/0")).isEqualTo(3);
+    }
+
+    @Test
+    void aConsumerCannotAddAnotherLogToAReplayByGivingTheGroupAPositionThere() throws Exception {
+        rejectOne("in-jobs", "two", "dead-two");
+        rejectOne("in-payments", "two", "dead-two");
+
+        assertThatThrownBy(() -> admin.command("group replay two dead-two --force"))
+                .hasMessageContainingAll("in-jobs, in-payments", "--log");
+        assertThatThrownBy(() -> admin.command("group replay two dead-two --log in-jobs"))
+                .hasMessageContaining("'in-payments/0', which --log does not include");
+        assertThat(end("in-jobs/0")).isEqualTo(2);
+        assertThat(end("in-payments/0")).isEqualTo(1);
+
+        admin.command("group replay two dead-two --log in-jobs --log in-payments");
+        assertThat(end("in-jobs/0")).isEqualTo(2);
+        assertThat(end("in-payments/0")).isEqualTo(2);
+    }
+
+    @Test
+    void aQueueOfTheSameNameWithAnotherDeadLetterLogDoesNotCount() throws Exception {
+        rejectOne("in-first", "same", "dead-first");
+        rejectOne("in-second", "same", "dead-second");
+        admin.command("group replay same dead-first");
+        assertThat(end("in-first/0")).isEqualTo(2);
+    }
+}
