@@ -20,7 +20,7 @@ public final class ModelRecord {
     public final WrittenRecord payload;
     public final long appendedMs;
     public final long appendedIndex;
-    final long batchOffset;
+    public final long batchOffset;
     final int batchBytes;
 
     /** When it was appended, or when its transaction ended. */

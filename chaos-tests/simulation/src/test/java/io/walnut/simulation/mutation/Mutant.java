@@ -10,6 +10,7 @@ import java.lang.classfile.CodeElement;
 import java.lang.classfile.CodeModel;
 import java.lang.classfile.CodeTransform;
 import java.lang.classfile.Instruction;
+import java.lang.classfile.Label;
 import java.lang.classfile.MethodModel;
 import java.lang.classfile.instruction.InvokeInstruction;
 import java.lang.classfile.instruction.LineNumber;
@@ -21,7 +22,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.function.BiConsumer;
+import java.util.stream.IntStream;
 
 /**
  * The product with one changed instruction.
@@ -61,45 +62,49 @@ record Mutant(String file, int position, Mutation mutation, String place) {
 
     /** Writes the changed class below a directory. */
     void writeTo(Path classes) throws IOException {
-        rewrite(file, classes, (at, code) -> {}, this);
+        rewrite(file, classes, (at, instruction, code) -> {
+            if (at == position) {
+                mutation.replace(instruction, code);
+            } else {
+                code.with(instruction);
+            }
+        });
     }
 
-    /** Writes unchanged classes that call {@link SeedRunner#reach} with the number of each of these mutants that they get to. */
-    static void writeProbes(List<Mutant> mutants, Path classes) throws IOException {
+    /** Writes classes that have all these mutants, and ask {@link SeedRunner#isActive} with the number of each one that they get to. */
+    static void writeSwitchable(List<Mutant> mutants, Path classes) throws IOException {
         ClassDesc runner = ClassDesc.of(SeedRunner.class.getName());
+        MethodTypeDesc type = MethodTypeDesc.of(ConstantDescs.CD_boolean, ConstantDescs.CD_int);
         for (String file : mutants.stream().map(Mutant::file).distinct().toList()) {
-            rewrite(
-                    file,
-                    classes,
-                    (position, code) -> {
-                        for (int number = 0; number < mutants.size(); number++) {
-                            if (mutants.get(number).position == position
-                                    && mutants.get(number).file.equals(file)) {
-                                code.loadConstant(number)
-                                        .invokestatic(
-                                                runner,
-                                                "reach",
-                                                MethodTypeDesc.of(ConstantDescs.CD_void, ConstantDescs.CD_int));
-                            }
-                        }
-                    },
-                    null);
+            rewrite(file, classes, (at, instruction, code) -> {
+                List<Integer> here = IntStream.range(0, mutants.size())
+                        .filter(number -> mutants.get(number).position == at
+                                && mutants.get(number).file.equals(file))
+                        .boxed()
+                        .toList();
+                Label end = code.newLabel();
+                for (int number : here) {
+                    Label inactive = code.newLabel();
+                    code.loadConstant(number)
+                            .invokestatic(runner, "isActive", type)
+                            .ifeq(inactive);
+                    mutants.get(number).mutation.replace(instruction, code);
+                    code.goto_(end).labelBinding(inactive);
+                }
+                code.with(instruction).labelBinding(end);
+            });
         }
     }
 
-    /** The mutant may be null. */
-    private static void rewrite(String file, Path classes, BiConsumer<Integer, CodeBuilder> before, Mutant mutant)
-            throws IOException {
+    private interface InstructionWriter {
+        void write(int position, Instruction instruction, CodeBuilder code);
+    }
+
+    private static void rewrite(String file, Path classes, InstructionWriter writer) throws IOException {
         int[] position = {0};
         CodeTransform transform = (code, element) -> {
-            if (element instanceof Instruction) {
-                before.accept(position[0], code);
-                if (mutant != null && position[0] == mutant.position) {
-                    mutant.mutation.replace(element, code);
-                } else {
-                    code.with(element);
-                }
-                position[0]++;
+            if (element instanceof Instruction instruction) {
+                writer.write(position[0]++, instruction, code);
             } else {
                 code.with(element);
             }

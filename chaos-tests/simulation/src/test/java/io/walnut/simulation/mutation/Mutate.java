@@ -1,24 +1,22 @@
 package io.walnut.simulation.mutation;
 
-import com.google.common.base.Splitter;
 import com.google.common.reflect.ClassPath;
 import io.walnut.node.raft.vote.DurableFiles;
-import java.io.File;
 import java.io.IOException;
-import java.lang.management.ManagementFactory;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
+import java.util.Queue;
 import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -33,13 +31,12 @@ public final class Mutate {
             "io.walnut.node.tier",
             "io.walnut.cli.backup");
 
-    /** Together, these take about a minute. */
-    private static final int PRODUCT_SEEDS = Integer.getInteger("walnut.product-seeds", 20);
+    /** Together, these take about a minute in a process that has warmed up. */
+    private static final int PRODUCT_SEEDS = Integer.getInteger("walnut.product-seeds", 30);
 
     private static final int REPAIR_SEEDS = 10;
-
-    /** A seed takes a few seconds even on a busy machine. */
-    private static final Duration HANG = Duration.ofSeconds(60);
+    private static final int JOBS =
+            Integer.getInteger("walnut.jobs", Runtime.getRuntime().availableProcessors());
 
     private static final Path DIRECTORY = Path.of("target", "mutants");
 
@@ -55,23 +52,35 @@ public final class Mutate {
         System.out.printf("%d of %,d mutants, with the seed %d%n", sample.size(), all.size(), seed);
 
         DurableFiles.deleteTree(DIRECTORY);
-        Path probes = DIRECTORY.resolve("probes");
-        Mutant.writeProbes(sample, probes);
-        List<List<String>> reaching = findReachingSeeds(probes, sample.size(), seeds(seed));
-
-        List<Future<Boolean>> verdicts = new ArrayList<>();
-        try (ExecutorService pool = Executors.newFixedThreadPool(
-                Integer.getInteger("walnut.jobs", Runtime.getRuntime().availableProcessors()))) {
-            for (int i = 0; i < sample.size(); i++) {
-                int number = i;
-                if (only.isEmpty() || only.contains(String.valueOf(number))) {
-                    verdicts.add(pool.submit(() -> isFound(number, sample.get(number), reaching.get(number))));
-                }
-            }
+        Path classes = DIRECTORY.resolve("all");
+        Mutant.writeSwitchable(sample, classes);
+        List<SeedProcess> processes =
+                Stream.generate(() -> new SeedProcess(classes)).limit(JOBS).toList();
+        List<Boolean> verdicts;
+        try {
+            List<String> seeds = seeds(seed);
+            long startNanos = System.nanoTime();
+            List<Set<Integer>> reached = map(processes, seeds, Mutate::runUnchanged);
+            System.out.printf(
+                    "The unchanged product passes %d seeds in %d s.%n",
+                    seeds.size(), TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNanos));
+            List<Integer> numbers = IntStream.range(0, sample.size())
+                    .filter(number -> only.isEmpty() || only.contains(String.valueOf(number)))
+                    .boxed()
+                    .toList();
+            verdicts = map(processes, numbers, (process, number) -> {
+                List<String> reaching = IntStream.range(0, seeds.size())
+                        .filter(i -> reached.get(i).contains(number))
+                        .mapToObj(seeds::get)
+                        .toList();
+                return isFound(process, number, sample.get(number), reaching);
+            });
+        } finally {
+            processes.forEach(SeedProcess::close);
         }
-        long found = verdicts.stream().filter(Future::resultNow).count();
+        long found = Collections.frequency(verdicts, true);
         System.out.printf(
-                "The seeds find %d of %d mutants. Their classes are in %s.%n",
+                "The seeds find %d of %d mutants. The classes of the others are in %s.%n",
                 found, verdicts.size(), DIRECTORY.toAbsolutePath());
         System.exit(2 * found >= verdicts.size() ? 0 : 1);
     }
@@ -102,76 +111,65 @@ public final class Mutate {
         return seeds;
     }
 
-    private static List<List<String>> findReachingSeeds(Path probes, int mutants, List<String> seeds) throws Exception {
-        long startNanos = System.nanoTime();
-        List<String> lines = run(probes, seeds);
-        Optional<String> failure = failure(lines, seeds);
-        if (failure.isPresent()) {
-            throw new IllegalStateException(
-                    "the unchanged product fails at " + failure.get() + "; repeat that seed with .ci/simulate");
-        }
-        System.out.printf(
-                "The unchanged product passes %d seeds in %d s.%n",
-                seeds.size(), TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNanos));
-        List<List<String>> reaching =
-                Stream.<List<String>>generate(ArrayList::new).limit(mutants).toList();
-        for (String line : lines) {
-            List<String> words = Splitter.on(' ').splitToList(line);
-            words.stream()
-                    .skip(2)
-                    .forEach(number -> reaching.get(Integer.parseInt(number)).add(words.get(1)));
-        }
-        return reaching;
+    private interface Task<T, R> {
+        R run(SeedProcess process, T input) throws IOException;
     }
 
-    private static boolean isFound(int number, Mutant mutant, List<String> seeds) throws Exception {
-        Path classes = DIRECTORY.resolve(String.valueOf(number));
-        mutant.writeTo(classes);
-        List<String> lines = seeds.isEmpty() ? List.of() : run(classes, seeds);
-        Optional<String> failure = failure(lines, seeds);
-        System.out.printf(
-                "%3d %-9s %s (%s)%n",
-                number,
-                failure.isPresent() ? "found" : seeds.isEmpty() ? "unreached" : "survives",
-                mutant,
-                failure.map(text -> "seed " + lines.size() + ", " + text).orElse(seeds.size() + " seeds"));
-        return failure.isPresent();
-    }
-
-    private static Optional<String> failure(List<String> lines, List<String> seeds) {
-        if (!lines.isEmpty() && lines.getLast().startsWith(SeedRunner.FAILED)) {
-            return Optional.of(lines.getLast().substring(SeedRunner.FAILED.length()));
-        }
-        return lines.size() < seeds.size()
-                ? Optional.of(seeds.get(lines.size()) + ": it hangs, or ends the JVM")
-                : Optional.empty();
-    }
-
-    /** Returns the lines of {@link SeedRunner}, up to a seed that hangs. */
-    private static List<String> run(Path classes, List<String> seeds) throws Exception {
-        List<String> command = new ArrayList<>();
-        command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(ManagementFactory.getRuntimeMXBean().getInputArguments());
-        command.addAll(List.of(
-                "-cp",
-                classes + File.pathSeparator + System.getProperty("java.class.path"),
-                SeedRunner.class.getName()));
-        command.addAll(seeds);
-        Path output = classes.resolve("output");
-        Process process = new ProcessBuilder(command)
-                .redirectError(classes.resolve("errors").toFile())
-                .redirectOutput(output.toFile())
-                .start();
+    /** Gives each input to the next free process. */
+    private static <T, R> List<R> map(List<SeedProcess> processes, List<T> inputs, Task<T, R> task) throws Exception {
+        Queue<SeedProcess> free = new ConcurrentLinkedQueue<>(processes);
+        ExecutorService pool = Executors.newFixedThreadPool(processes.size());
         try {
-            long size = 0;
-            while (!process.waitFor(HANG) && Files.size(output) > size) {
-                size = Files.size(output);
+            List<Future<R>> running = new ArrayList<>();
+            for (T input : inputs) {
+                running.add(pool.submit(() -> {
+                    SeedProcess process = free.remove();
+                    try {
+                        return task.run(process, input);
+                    } finally {
+                        free.add(process);
+                    }
+                }));
             }
+            List<R> results = new ArrayList<>();
+            for (Future<R> each : running) {
+                results.add(each.get());
+            }
+            return results;
         } finally {
-            process.destroyForcibly().waitFor();
+            pool.shutdownNow();
+            pool.close();
         }
-        return Files.readAllLines(output).stream()
-                .filter(line -> line.startsWith(SeedRunner.PASSED) || line.startsWith(SeedRunner.FAILED))
-                .toList();
+    }
+
+    /** Returns the mutants that the seed reaches. */
+    private static Set<Integer> runUnchanged(SeedProcess process, String seed) throws IOException {
+        SeedProcess.Outcome outcome = process.run(seed, SeedProcess.NO_MUTANT);
+        if (outcome.failure() != null) {
+            throw new IllegalStateException("the unchanged product fails at " + seed + ": " + outcome.failure()
+                    + "; repeat that seed with .ci/simulate");
+        }
+        return outcome.reached();
+    }
+
+    private static boolean isFound(SeedProcess process, int number, Mutant mutant, List<String> seeds)
+            throws IOException {
+        for (int i = 0; i < seeds.size(); i++) {
+            String failure = process.run(seeds.get(i), number).failure();
+            // An earlier mutant may have damaged the process. In that case, the seed also fails without this one.
+            if (failure != null
+                    && process.run(seeds.get(i), SeedProcess.NO_MUTANT).failure() != null) {
+                process.close();
+                failure = process.run(seeds.get(i), number).failure();
+            }
+            if (failure != null) {
+                System.out.printf("%3d found     %s (seed %d, %s: %s)%n", number, mutant, i + 1, seeds.get(i), failure);
+                return true;
+            }
+        }
+        mutant.writeTo(DIRECTORY.resolve(String.valueOf(number)));
+        System.out.printf(
+                "%3d %-9s %s (%d seeds)%n", number, seeds.isEmpty() ? "unreached" : "survives", mutant, seeds.size());
+        return false;
     }
 }

@@ -36,6 +36,7 @@ final class PackDeadlines {
     /** The packs from which nothing had been removed when the watch began. */
     private final List<ArchivedPack> whole = new ArrayList<>();
 
+    private final Map<String, Long> strayMs = new HashMap<>();
     private final Map<ArchivedPack, Long> partlyRemovedMs = new HashMap<>();
     private final Map<ArchivedPack, Long> mostlyRemovedMs = new HashMap<>();
     private final Map<ArchivedPack, List<ArchivedPack.Block>> blocks = new HashMap<>();
@@ -78,7 +79,8 @@ final class PackDeadlines {
         for (String name : scene.group.store.names(Pack.prefix(scene.group.history))) {
             Optional<ArchivedPack> pack = ledger.find(name);
             if (pack.isEmpty()) {
-                due(beganMs, 1, 2, "a pack that was left behind goes in time", name);
+                long foundMs = strayMs.merge(name, scene.scheduler.millis(), Math::min); // or its commit is under way
+                due(foundMs, 1, 2, "a pack that was left behind goes in time", name);
                 continue;
             }
             judgePack(pack.get());

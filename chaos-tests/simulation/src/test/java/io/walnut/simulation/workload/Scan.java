@@ -23,6 +23,7 @@ public final class Scan implements ReadSink {
     public long nextOffset;
     boolean cancelled;
     int lastBatchRecords;
+    private long lastBatchOffset = -1;
 
     /** Selects the records that the reader has asked for. */
     Predicate<WrittenRecord> filter = _ -> true;
@@ -68,7 +69,10 @@ public final class Scan implements ReadSink {
         ModelLog expected = check.model().log(described.id());
         check.page(expected, nextOffset, page.nextOffset(), found, filter);
         for (RecordPage.Run run : page.runs()) {
-            lastBatchRecords = run.count();
+            // A filter splits a batch into several runs.
+            long batchOffset = expected.records.get(run.baseOffset()).batchOffset;
+            lastBatchRecords = run.count() + (batchOffset == lastBatchOffset ? lastBatchRecords : 0);
+            lastBatchOffset = batchOffset;
             check.timestamp(expected, run.baseOffset() + run.count() - 1, run.timestampMs());
         }
         records.putAll(found);
