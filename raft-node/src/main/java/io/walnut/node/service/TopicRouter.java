@@ -15,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Deque;
@@ -186,7 +187,14 @@ public final class TopicRouter {
                     + MAX_ROUTED + ": send fewer at once");
         }
         call.reserve((long) ROUTED_BYTES * items.count);
-        return route(call, series, batch, items);
+        Route route = route(call, series, batch, items);
+        var used = new BitSet();
+        route.partitions.forEach(used::set);
+        route.copies.forEach(copy -> used.set(copy.partition));
+        for (int partition : used.stream().toArray()) {
+            call.authorize(ServiceOperation.APPEND, series.logName(partition));
+        }
+        return route;
     }
 
     private LogSeries open(CallContext call, TopicName name) throws ServiceException {

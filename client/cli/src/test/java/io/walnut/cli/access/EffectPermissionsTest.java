@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import com.google.common.base.Throwables;
 import com.google.common.hash.Hashing;
+import com.google.protobuf.ByteString;
 import io.walnut.cli.access.Effects.Effect;
 import io.walnut.cli.access.Effects.Resource;
 import io.walnut.cli.access.Effects.Right;
@@ -20,6 +21,9 @@ import io.walnut.node.security.SecureCluster;
 import io.walnut.protocol.v1.AccessServiceGrpc;
 import io.walnut.protocol.v1.AclEntry;
 import io.walnut.protocol.v1.ChangeAclsRequest;
+import io.walnut.protocol.v1.RecordBatch;
+import io.walnut.protocol.v1.RouteRecordsRequest;
+import io.walnut.protocol.v1.TopicServiceGrpc;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -231,6 +235,27 @@ class EffectPermissionsTest {
         admin.command("acl add user read --topic tenant/7 --deny");
         user.java.createLog("tenant/7");
         assertThatThrownBy(() -> user.rest("GET records/tenant/7/0")).hasMessageContaining("an ACL denies");
+    }
+
+    @Test
+    void aDenialOfThePartitionsAlsoKeepsTheirKeysFromARoute() throws Exception {
+        admin.java.partitioned("routed").create(2, LogSettings.KEEP_ALL.withCompactByKey(true));
+        admin.command("acl add user write --topic routed");
+        var request = RouteRecordsRequest.newBuilder();
+        request.getTopicBuilder().setName("routed");
+        byte[] records = RecordBatch.newBuilder()
+                .addRecords(io.walnut.protocol.v1.Record.getDefaultInstance())
+                .build()
+                .toByteArray();
+        request.getBatchBuilder()
+                .setRecords(ByteString.copyFrom(records))
+                .setCount(1)
+                .setCrc32C(Hashing.crc32c().hashBytes(records).asInt());
+        var _ = user.java.admin().call(TopicServiceGrpc.getRouteRecordsMethod(), request.build());
+
+        admin.command("acl add user write --topic routed/ --prefixed --deny");
+        assertThatThrownBy(() -> user.java.admin().call(TopicServiceGrpc.getRouteRecordsMethod(), request.build()))
+                .hasMessageContaining("an ACL denies");
     }
 
     @Test
