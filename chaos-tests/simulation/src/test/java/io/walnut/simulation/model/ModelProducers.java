@@ -163,6 +163,10 @@ public final class ModelProducers {
                 Producer producer = use(open.producerId(), 0);
                 producer.named = false;
                 producer.begin(producer.epoch + 1);
+                if (mayLackRoom(1)
+                        && model.replica.producer(log.id, open.producerId()).isEmpty()) {
+                    evict(open.producerId());
+                }
                 evict();
             }
             return;
@@ -180,7 +184,7 @@ public final class ModelProducers {
     Grounds grounds(Command.ResolveProducer resolve) {
         Producer known = byId.get(resolve.producerId());
         boolean forgettable = known == null
-                ? hasForgotten
+                ? hasForgotten || mayLackRoom(0)
                 : known.mayHaveReturned
                         || known.recordsByEpoch.size() >= REMEMBERED_EPOCHS
                         || model.upgradedIndex > log.createdIndex;
@@ -217,14 +221,28 @@ public final class ModelProducers {
 
     private void evict() {
         if (byId.size() > model.limits.maxProducers) {
-            List<Long> unnamed =
-                    byId.keySet().stream().filter(id -> !byId.get(id).named).toList();
+            List<Long> unnamed = unnamed();
             if (unnamed.size() > model.limits.maxProducers) {
-                byId.remove(unnamed.getFirst());
-                evicted.add(unnamed.getFirst());
-                hasForgotten = true;
+                evict(unnamed.getFirst());
             }
         }
+    }
+
+    private void evict(long id) {
+        byId.remove(id);
+        evicted.add(id);
+        hasForgotten = true;
+    }
+
+    private List<Long> unnamed() {
+        return byId.keySet().stream().filter(id -> !byId.get(id).named).toList();
+    }
+
+    /** Returns whether the log is at its limit, not counting the newest producers, and the oldest one has ended its epoch. */
+    private boolean mayLackRoom(int newest) {
+        List<Long> unnamed = unnamed();
+        return unnamed.size() - newest == model.limits.maxProducers
+                && byId.get(unnamed.getFirst()).batches.isEmpty();
     }
 
     private void judgeForgotten(Predicate<Long> isIdle) {

@@ -212,7 +212,7 @@ final class BatchCommands {
                 var before = known == null
                         ? new Result.Opened(0, 0)
                         : new Result.Opened(known.epoch, known.isOpened() ? known.appended : 0);
-                producers.remove(open.producerId(), log.endOffset());
+                producers.remove(open.producerId(), log.endOffset(), index.version());
                 return before;
             }
             if (known != null && open.epoch() != 0) {
@@ -236,7 +236,8 @@ final class BatchCommands {
 
     Result resolve(ResolveProducer resolve) {
         return withProducers(resolve.logId(), (log, producers) -> {
-            long records = producers.resolve(resolve.producerId(), resolve.epoch(), resolve.beganAt(), log.endOffset());
+            long records = producers.resolve(
+                    resolve.producerId(), resolve.epoch(), resolve.beganAt(), log.endOffset(), index.version());
             if (records == ProducerState.FORGOTTEN) {
                 String message =
                         "log '%s' may have forgotten epoch %s of producer %016x; read the log to see what it appended"

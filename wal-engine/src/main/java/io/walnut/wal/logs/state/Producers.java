@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.state;
 
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command.AppendItem;
@@ -20,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  * decision, so forgetting a producer too early cannot cause a duplicate. Kafka's producers give up this protection with
  * {@code Command.ANY_SEQUENCE}.
  *
- * <p>A batch that a resolve has reported as not appended is still refused after its producer is forgotten, provided that the log has grown
- * since that producer began. Once a log has had more than 10,000 producers, it may also refuse the retry of a new producer's first batch.
+ * <p>A batch that a resolve has reported as not appended is still refused after its producer is forgotten. That works only if the log has
+ * grown since the resolve, so until then, the log rather forgets a newer producer. Once a log has had more than 10,000 producers, it may also refuse the retry of a new producer's first batch.
  */
 public final class Producers {
     /** Maximum number of producers that a log remembers. Beyond that, it forgets the one that was used least recently. */
@@ -111,9 +112,9 @@ public final class Producers {
     }
 
     /** Ends an epoch unless it is over, and returns the number of its records, or {@link ProducerState#FORGOTTEN}. */
-    public long resolve(long id, int epoch, long beganAt, long endOffset) {
+    public long resolve(long id, int epoch, long beganAt, long endOffset, int version) {
         ProducerState known = take(id);
-        if (known == null && mayHaveForgotten(epoch, beganAt)) {
+        if (known == null && (mayHaveForgotten(epoch, beganAt) || !hasRoom(endOffset, version))) {
             return ProducerState.FORGOTTEN;
         }
         ProducerState producer = known != null ? known : create(id, epoch);
@@ -125,17 +126,32 @@ public final class Producers {
         return producer.recordsOf(epoch);
     }
 
+    /** Returns whether the log can remember one more unnamed producer without an append. */
+    private boolean hasRoom(long endOffset, int version) {
+        if (version < StateVersion.KEPT_RESOLVES || byId.size() - opened < Threshold.PRODUCERS.or(MAX)) {
+            return true;
+        }
+        ProducerState oldest = oldestUnnamed();
+        return !oldest.lacksTime() && oldest.lastOffset() < endOffset;
+    }
+
+    private ProducerState oldestUnnamed() {
+        return byId.values().stream()
+                .filter(producer -> !producer.isOpened())
+                .findFirst()
+                .orElseThrow();
+    }
+
     private void forgetOldest(long endOffset) {
         if (byId.size() - opened > Threshold.PRODUCERS.or(MAX)) {
-            for (ProducerState oldest : byId.values()) {
-                if (!oldest.isOpened()) {
-                    ProducerState _ = take(oldest.id);
-                    ProducerState.Accepted last = oldest.window.peekLast();
-                    forgottenBelow = Math.max(forgottenBelow, last == null ? endOffset : last.offset() + 1);
-                    return;
-                }
-            }
+            forget(oldestUnnamed(), endOffset);
         }
+    }
+
+    private void forget(ProducerState producer, long endOffset) {
+        ProducerState _ = take(producer.id);
+        ProducerState.Accepted last = producer.window.peekLast();
+        forgottenBelow = Math.max(forgottenBelow, last == null ? endOffset : last.offset() + 1);
     }
 
     /**
@@ -175,15 +191,20 @@ public final class Producers {
     }
 
     /** Ends the epoch of a producer that was opened. It stays fenced until it is forgotten like any other. */
-    public void remove(long id, long endOffset) {
+    public void remove(long id, long endOffset, int version) {
         ProducerState known = byId.get(id);
         if (known != null && known.isOpened()) {
+            boolean stays = hasRoom(endOffset, version);
             ProducerState _ = take(id);
             known.appended = ProducerState.NOT_OPENED;
             known.startEpoch(known.epoch + 1);
             put(known);
             opened--;
-            forgetOldest(endOffset);
+            if (stays) {
+                forgetOldest(endOffset);
+            } else {
+                forget(known, endOffset);
+            }
         }
     }
 

@@ -106,6 +106,21 @@ class IdleProducersTest {
     }
 
     @Test
+    void furtherResolvesAndRemovalsDoNotMakeALogAcceptAResolvedBatch() {
+        for (int producer = 1; producer <= Producers.MAX; producer++) {
+            assertThat(apply(new Command.ResolveProducer(LOG, producer, 1, 0))).isEqualTo(new Result.Opened(1, 0));
+        }
+        assertThat(apply(new Command.ResolveProducer(LOG, -1, 1, 0))).isInstanceOf(Result.Rejected.class);
+        apply(new Command.OpenProducer(LOG, -2, 0, false));
+        apply(new Command.OpenProducer(LOG, -2, 0, true));
+        assertThat(producers()).isEqualTo(Producers.MAX);
+        assertThat(append(1, 1, 0, 0)).isNotInstanceOf(Appended.class);
+
+        assertThat(append(-3, 1, 0, 0)).isInstanceOf(Appended.class);
+        assertRefused(append(1, 1, 0, 0));
+    }
+
+    @Test
     void aResolvedProducerIsIdleFromTheSearchThatFirstSeesIt() {
         append(7, 1, 0, 0);
         apply(new Command.ResolveProducer(LOG, 7, 1, 0));
@@ -172,7 +187,7 @@ class IdleProducersTest {
                 .isEqualTo("0115" + "0500000000000000" + "0300000000000000" + "01000000" + "0200000000000000");
         var producers = new Producers();
         producers.remember(new AppendItem(LOG, 7, 5, 0, 1, 0, ByteBuffer.allocate(1)), 3, 10);
-        producers.resolve(8, 1, 0, 4);
+        producers.resolve(8, 1, 0, 4, StateVersion.latest());
         producers.forgetIdle(11, 20, 4, _ -> false);
         assertThat(HexFormat.of().formatHex(ProducerCodec.pack(producers)))
                 .isEqualTo("03" + "0000000000000008" + "00000002" + "00000000" + "1504" + "00" + "04" + "00000005");
