@@ -190,7 +190,10 @@ final class RunningJob {
         } else if (reason == Cancellation.STOP) {
             postpone("the consumer has stopped");
         } else {
-            LOG.warn("{} attempt={}: the job has lost its lock, or its queue was deleted", this, job.attempt());
+            LOG.warn(
+                    "{} attempt={}: the job has lost its lock: it has been delivered again, is a dead letter, or its queue is gone",
+                    this,
+                    job.attempt());
         }
     }
 

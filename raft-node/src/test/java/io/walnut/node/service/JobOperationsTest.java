@@ -114,6 +114,18 @@ class JobOperationsTest {
         assertThat(take("jobs", 1, HOUR_MS)).isEmpty();
     }
 
+    @Test
+    void aShortPauseRenewsOnlyTheLocksThatItMayHaveCost() throws Exception {
+        long lasting = createQueue("lasting", 1, 5);
+        assertThat(take("lasting", 1, HOUR_MS)).hasSize(1);
+        createQueue("jobs", 1, 5);
+        assertThat(take("jobs", 1, 1)).hasSize(1);
+        await("the lock has expired", () -> info("jobs").locked() == 0);
+        group.leader.locks().step(group.leader.nowMs() - 3_000);
+        assertThat(take("jobs", 1, HOUR_MS)).isEmpty();
+        assertThat(group.replica.queues().unfinished(lasting, "q").toString()).contains("LOCKED");
+    }
+
     private long createQueue(String log, int jobs, int maxAttempts) throws ServiceException {
         long id = service.logs().create(CALL, log, Map.of(), false).log().id();
         var batch = new BatchWriter();

@@ -12,14 +12,21 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongPredicate;
 
 /**
- * Renews the locks of all jobs after an outage, during which no consumer could extend them. An outage is a change of leader, or a pause of
+ * Renews the locks of jobs after an outage, during which no consumer could extend them. An outage is a change of leader, or a pause of
  * this one. Until the locks are renewed, no job may be taken or become a dead letter. Thread-safe.
  */
 public final class LockRenewal {
     /** A leader whose time advances by more than this between two steps has been paused, as a suspended machine is. */
-    private static final long PAUSE_MS = 5_000;
+    private static final long PAUSE_MS = 600;
+
+    /**
+     * A busy leader can have shorter pauses all the time. They renew only the queues in which they may have cost a lock, because the jobs of a
+     * dead consumer would otherwise never come back.
+     */
+    private static final long LONG_PAUSE_MS = 5_000;
 
     private static final long NO_STEP = Long.MAX_VALUE;
     private static final int REQUESTS_AT_ONCE = 1_000;
@@ -63,22 +70,24 @@ public final class LockRenewal {
 
     /** The future says whether the renewal has succeeded. */
     private synchronized CompletableFuture<Boolean> current(long nowMs) {
-        boolean paused = lastStepMs != NO_STEP && nowMs - lastStepMs > PAUSE_MS;
-        if (paused || group.term() != renewalTerm || !renewal.getNow(true)) {
+        long gapMs = lastStepMs == NO_STEP ? 0 : nowMs - lastStepMs;
+        if (gapMs > PAUSE_MS || group.term() != renewalTerm || !renewal.getNow(true)) {
+            boolean all = gapMs > LONG_PAUSE_MS || group.term() != renewalTerm || !renewal.getNow(false);
+            LongPredicate endangered = expiryMs -> all || (expiryMs >= nowMs - gapMs && expiryMs <= nowMs + gapMs);
             renewalTerm = group.term();
             lastStepMs = NO_STEP;
             boolean needed = replica.stateVersion() >= StateVersion.LOCK_RENEWAL
                     && replica.queues().hasJobs();
             renewal = needed
-                    ? CompletableFuture.supplyAsync(this::renewAll, group.environment()::startVirtual)
+                    ? CompletableFuture.supplyAsync(() -> renewAll(endangered), group.environment()::startVirtual)
                     : CompletableFuture.completedFuture(true);
         }
         return renewal;
     }
 
-    private boolean renewAll() {
+    private boolean renewAll(LongPredicate expiryMs) {
         try {
-            for (List<Queues.Id> some : Lists.partition(replica.queues().withLocks(), REQUESTS_AT_ONCE)) {
+            for (List<Queues.Id> some : Lists.partition(replica.queues().withLocks(expiryMs), REQUESTS_AT_ONCE)) {
                 List<CompletableFuture<?>> applied = new ArrayList<>();
                 for (Queues.Id each : some) {
                     applied.add(leader.useQueue(new QueueRequest.RenewLocks(each.logId(), each.queue())));

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiFunction;
+import java.util.function.LongPredicate;
 
 /** Reads the state of queues. Does no I/O. Thread-safe. */
 public final class Queues {
@@ -89,13 +90,13 @@ public final class Queues {
         return read(logId, name, (_, queue) -> queue.hasRequest(requestId)).orElse(false);
     }
 
-    /** Returns the queues with locked jobs, even if the locks have expired. Looks at every log. */
-    public List<Id> withLocks() {
+    /** Returns the queues with a lock that expires, or has expired, at a time that passes a test. Looks at every log. */
+    public List<Id> withLocks(LongPredicate expiryMs) {
         List<Id> found = new ArrayList<>();
         index.byId.inOrder().forEachRemaining(log -> {
             synchronized (log) {
                 log.queues().forEach((name, queue) -> {
-                    if (queue.hasLocks()) {
+                    if (queue.hasLock(expiryMs)) {
                         found.add(new Id(log.id, name));
                     }
                 });

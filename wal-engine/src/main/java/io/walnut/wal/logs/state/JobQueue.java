@@ -19,6 +19,7 @@ import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.LongPredicate;
 
 /**
  * The deliveries of a queue in one log. Below {@link #nextOffset}, every job is finished unless it is in a range of the table. There are no
@@ -100,9 +101,10 @@ public final class JobQueue {
         return locked + waiting;
     }
 
-    /** Includes locks that have expired. */
-    public boolean hasLocks() {
-        return locked > 0;
+    /** Returns whether a lock expires, or has expired, at a time that passes a test. */
+    public boolean hasLock(LongPredicate expiryMs) {
+        return locked > 0
+                && byOffset.values().stream().anyMatch(range -> range.isLocked() && expiryMs.test(range.dueMs()));
     }
 
     /** Returns the heap that the queue takes without its table. */
