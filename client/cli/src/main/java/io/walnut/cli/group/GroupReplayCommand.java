@@ -42,6 +42,7 @@ import picocli.CommandLine.Parameters;
             "The cursor replay/GROUP in the dead-letter log makes sure that each is replayed once."
         })
 final class GroupReplayCommand extends ClientCommand {
+    private static final String CURSOR_PREFIX = "replay/";
     private static final int STEP_RECORDS = 100;
     private static final int STEP_BYTES = 256 << 10;
     private static final int MAX_REASON_LENGTH = 1_000;
@@ -65,7 +66,8 @@ final class GroupReplayCommand extends ClientCommand {
 
     @Option(
             names = "--force",
-            description = "Replay even into a log that is compacted or has other consumers. Includes --skip.")
+            description = "Replay even into a log that is compacted or has other consumers. Includes --skip, except for"
+                    + " the letters that --log would allow.")
     boolean force;
 
     @Option(
@@ -126,7 +128,16 @@ final class GroupReplayCommand extends ClientCommand {
                                 + String.join(", ", targets.keySet())
                                 + " before this error; another run continues after them");
             }
+            if (e instanceof WalnutException.CursorMoved) {
+                terminal.err().println("walnut: another replay of this group may be running");
+            }
             throw e;
+        }
+        if (skipped > 0 && !dryRun) {
+            terminal.err()
+                    .println("walnut: to return to skipped letters, move the cursor '" + CURSOR_PREFIX
+                            + Printable.of(group)
+                            + "' back with 'walnut cursor set'; that also repeats the letters after them");
         }
         if (replayed == 0 && otherGroup != null) {
             terminal.err()
@@ -140,8 +151,9 @@ final class GroupReplayCommand extends ClientCommand {
         }
         if (unchecked > 0) {
             terminal.err()
-                    .println("walnut: " + unchecked
-                            + " letters could not be compared with their records, which are gone or not readable");
+                    .println(
+                            "walnut: letters that could not be compared with their records, which are gone or not readable: "
+                                    + unchecked);
         }
         Map<String, @Nullable Object> fields = new LinkedHashMap<>();
         fields.put(dryRun ? "to_replay" : "replayed", replayed);
@@ -162,7 +174,7 @@ final class GroupReplayCommand extends ClientCommand {
                     "log '" + name + "' is compacted by key, so the old records would replace newer ones" + advice);
         }
         Optional<String> other = source.cursors().keySet().stream()
-                .filter(cursor -> !cursor.equals(group))
+                .filter(cursor -> !cursor.equals(group) && !cursor.startsWith(CURSOR_PREFIX))
                 .findFirst();
         if (other.isPresent()) {
             throw new BadInputException("group '" + other.get() + "' also reads log '" + name
@@ -190,7 +202,7 @@ final class GroupReplayCommand extends ClientCommand {
             this.target = target;
             this.compactedTarget = target != null
                     && walnut.details(target.logs().getFirst()).settings().compactByKey();
-            this.position = log.cursors().getOrDefault("replay/" + group, 0L);
+            this.position = log.cursors().getOrDefault(CURSOR_PREFIX + group, 0L);
         }
 
         void run() throws IOException {
@@ -248,28 +260,13 @@ final class GroupReplayCommand extends ClientCommand {
                     throw new BadLetterException(
                             "it was too large to hold its record, and log '" + letter.log() + "' no longer has that");
                 }
-                requireTrusted(letter, stored);
+                origins.requireTrusted(letter);
                 unchecked++;
                 return inLetter;
             }
             boolean compacted = target == null ? origin.settings().compactByKey() : compactedTarget;
             Record record = compacted ? source.record() : source.record().withoutTimeToLive();
             return new Original(stored.offset(), letter.log(), record, letter.log(), source.offset());
-        }
-
-        /** Such a letter is usually genuine, so {@code --force} does not pass over it. */
-        private void requireTrusted(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException {
-            if (origins.isTrusted()) {
-                return;
-            }
-            String reason = "its record in log '" + letter.log() + "' is gone or not readable";
-            if (skip) {
-                throw new BadLetterException(reason);
-            }
-            flush(stored.offset());
-            throw new BadInputException("cannot check the letter at offset " + stored.offset() + " of '" + name + "': "
-                    + reason + "; if you trust all clients that may append to '" + name
-                    + "', add --log with the name of that log or its topic; otherwise use --to or --skip");
         }
 
         /** Replays the pending records, whose letters are all below {@code next}. */
@@ -334,7 +331,7 @@ final class GroupReplayCommand extends ClientCommand {
         }
 
         private CursorMove move(long next) {
-            return CursorMove.of(name, "replay/" + group, position, next);
+            return CursorMove.of(name, CURSOR_PREFIX + group, position, next);
         }
 
         private void advance(int count, List<LogAppend> appends, long next) {
@@ -347,6 +344,9 @@ final class GroupReplayCommand extends ClientCommand {
         private void skip(long offset, Exception reason) throws BadInputException {
             String letter = "the letter at offset " + offset + " of '" + name + "': "
                     + Printable.of(shortened(String.valueOf(reason.getMessage())));
+            if (!skip && reason instanceof BadLetterException bad && bad.remedy != null) {
+                throw new BadInputException("cannot replay " + letter + "; " + bad.remedy);
+            }
             if (!skip && !force) {
                 throw new BadInputException("cannot replay " + letter + "; "
                         + (target == null ? "replay into another log with --to, or " : "")

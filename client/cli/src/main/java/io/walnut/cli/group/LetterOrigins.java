@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks what the dead letters of a group say about their origin. Any client that may append to a dead-letter log can write these headers,
@@ -39,8 +40,16 @@ final class LetterOrigins {
     static final class BadLetterException extends Exception {
         private static final long serialVersionUID = 1L;
 
+        /** What the operator can do about a letter that is probably genuine, or null for any other letter. */
+        final @Nullable String remedy;
+
         BadLetterException(String reason) {
+            this(reason, null);
+        }
+
+        BadLetterException(String reason, @Nullable String remedy) {
             super(reason);
+            this.remedy = remedy;
         }
     }
 
@@ -58,15 +67,26 @@ final class LetterOrigins {
                 .getUnrestricted();
     }
 
-    /** Returns whether the content of a letter may be appended to the log that it names, although its record cannot be compared. */
-    boolean isTrusted() {
+    private boolean isTrusted() {
         return unrestricted || !named.isEmpty();
+    }
+
+    /** Throws unless the content of a letter may be appended to the log that it names, although its record is gone. */
+    void requireTrusted(DeadLetter letter) throws BadLetterException {
+        if (!isTrusted()) {
+            throw new BadLetterException(
+                    "its record in log '" + letter.log() + "' is gone, so its content cannot be checked",
+                    "if you trust all clients that may append to '" + letters
+                            + "', name that log or its topic with --log");
+        }
     }
 
     /** Throws if the operator has named logs, and the letter names another one. */
     void requireNamed(DeadLetter letter) throws BadLetterException {
         if (!named.isEmpty() && !named.contains(letter.log())) {
-            throw new BadLetterException("it names log '" + letter.log() + "', which --log does not include");
+            throw new BadLetterException(
+                    "it names log '" + letter.log() + "', which --log does not include",
+                    "add another --log for that log or its topic");
         }
     }
 
@@ -137,7 +157,7 @@ final class LetterOrigins {
                 letter.log(), ReadOptions.from(letter.offset()).max(1).skipTrimmed())) {
             source = reader.next();
         } catch (WalnutException.PermissionDenied e) {
-            if (!letter.complete()) {
+            if (!letter.complete() || !isTrusted()) {
                 throw e;
             }
             return Optional.empty();

@@ -112,8 +112,8 @@ class ReplayPermissionsTest {
 
         assertThatThrownBy(() -> admin.command("group replay two dead-two --force"))
                 .hasMessageContainingAll("in-jobs, in-payments", "--log");
-        assertThatThrownBy(() -> admin.command("group replay two dead-two --log in-jobs"))
-                .hasMessageContaining("'in-payments/0', which --log does not include");
+        assertThatThrownBy(() -> admin.command("group replay two dead-two --log in-jobs --force"))
+                .hasMessageContaining("'in-payments/0', which --log does not include; add another --log");
         assertThat(end("in-jobs/0")).isEqualTo(2);
         assertThat(end("in-payments/0")).isEqualTo(1);
 

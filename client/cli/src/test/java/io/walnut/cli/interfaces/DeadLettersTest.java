@@ -219,6 +219,16 @@ class DeadLettersTest {
         assertThat(values("limited")).containsExactly("a", "too large", "b", "a", "b");
     }
 
+    @Test
+    void aReplayOfTheWrongLogDoesNotBlockTheRightOne() throws Exception {
+        walnut.createLog("mistaken");
+        walnut.append("mistaken", record("a"));
+        failAll(Consumer.QUEUE, "mistaken");
+        assertThat(ports.run("", "group replay g mistaken --force").err()).contains("it is not a dead letter");
+        ports.cli("group replay g mistaken.dead");
+        assertThat(values("mistaken")).containsExactly("a", "a");
+    }
+
     private static Record letter(String value, String log, long offset, boolean complete) {
         return record(value)
                 .withHeaders(Stream.of(
