@@ -49,8 +49,17 @@ final class KeyLookups {
         this.batchBytes = batchBytes;
     }
 
-    static void requireCompacted(LogInfo log, LogPolicy policy) throws ServiceException {
-        if (!policy.compactByKey()) {
+    /** A log that has been deleted since its lookup has no settings, which must not pass for the reason. */
+    static boolean isCompacted(LogReplica replica, LogInfo log) throws ServiceException {
+        boolean compacted = replica.policy(log.id()).compactByKey();
+        if (!compacted && replica.find(log.id()).isEmpty()) {
+            throw ServiceException.deleted(log.name());
+        }
+        return compacted;
+    }
+
+    static void requireCompacted(LogReplica replica, LogInfo log) throws ServiceException {
+        if (!isCompacted(replica, log)) {
             throw ServiceException.invalid(
                     "log '" + log.name()
                             + "' is not compacted by key, so its keys are not indexed; turn that setting on (which removes all but the newest record of each key), or read the log with a filter for the key");
@@ -77,7 +86,7 @@ final class KeyLookups {
 
     private KeyChecks.Condition condition(CallContext call, LogInfo log, ByteBuffer key, long expectedOffset)
             throws ServiceException {
-        requireCompacted(log, replica.policy(log.id()));
+        requireCompacted(replica, log);
         if (expectedOffset != KeyChecks.ABSENT) {
             ArgumentChecks.checkOffset(expectedOffset);
         }

@@ -171,7 +171,7 @@ final class LogLookup {
         if (!replica.policy(log.id()).compactByKey() && consistency == Consistency.COMMITTED) {
             catchUp(call, "does not know that log '" + log.name() + "' is compacted");
         }
-        KeyLookups.requireCompacted(log, replica.policy(log.id()));
+        KeyLookups.requireCompacted(replica, log);
     }
 
     /**

@@ -283,7 +283,7 @@ public final class LogOperations {
         return calls.run(call, ServiceOperation.COMPACT, name, () -> {
             leader.requireLeader();
             LogInfo log = lookup.find(call, name, logId, Consistency.LINEARIZABLE);
-            if (!replica.policy(log.id()).compactByKey()) {
+            if (!KeyLookups.isCompacted(replica, log)) {
                 throw ServiceException.invalid("log '" + name
                         + "' keeps all records of a key; to compact it, turn that on first: walnut log alter " + name
                         + " --compact-by-key");

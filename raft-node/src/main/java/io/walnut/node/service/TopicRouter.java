@@ -469,7 +469,7 @@ public final class TopicRouter {
                     + series.name() + "' takes too long; try again, with fewer deletes at once if there are any");
         }
         LogInfo log = lookup.log(series, partition);
-        KeyLookups.requireCompacted(log, replica.policy(log.id()));
+        KeyLookups.requireCompacted(replica, log);
         return replica.newestWrite(log, key, deadlineNanos).map(write -> new Write(partition, write));
     }
 
