@@ -2,6 +2,7 @@ package io.walnut.simulation;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import io.walnut.node.raft.state.LogsState;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -10,14 +11,20 @@ import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /** What the background jobs must have achieved once they have had the time. */
 final class FinalChecks {
     /** An internal log is never deleted. */
     private static final long EMPTY_LOG_BYTES = 512;
+
+    private static final Path OPEN_FILES = Path.of("/proc/self/fd");
 
     private FinalChecks() {}
 
@@ -65,10 +72,52 @@ final class FinalChecks {
                     node.disk.entries().isEmpty(),
                     "the WAL ends empty",
                     () -> node.id + " " + node.disk.entries().keySet());
+            checkFiles(node, state);
         }
         List<String> packs = scene.group.store.names(Pack.prefix(scene.group.history)).stream()
                 .filter(name -> name.endsWith(".pack"))
                 .toList();
         check(packs.isEmpty(), "the store ends empty", packs::toString);
+    }
+
+    private static void checkFiles(SimulatedNode node, LogStateMachine state) throws IOException {
+        List<String> keyFiles = names(node.keyDirectory());
+        String internal = state.idempotencyLog().map(log -> log.id() + "-").orElse("none");
+        check(
+                keyFiles.stream().allMatch(name -> name.startsWith(internal)),
+                "the files of deleted logs go",
+                () -> node.id + " " + keyFiles);
+        node.maintainIndex();
+        List<String> needed = node.disk.snapshot().orElseThrow().fileNames();
+        List<String> indexFiles = names(node.keyDirectory().resolveSibling(LogsState.DIRECTORY));
+        check(
+                indexFiles.stream().allMatch(name -> needed.contains(name.replace(".copy", ""))),
+                "the files of deleted logs go",
+                () -> node.id + " has " + indexFiles + ", and needs " + needed);
+    }
+
+    private static List<String> names(Path directory) throws IOException {
+        if (!Files.isDirectory(directory)) {
+            return List.of();
+        }
+        try (Stream<Path> files = Files.list(directory)) {
+            return files.map(file -> file.getFileName().toString()).sorted().toList();
+        }
+    }
+
+    /** Checks nothing on a system that does not list the open files of a process. */
+    static void afterStop(Path directory) throws IOException {
+        for (String descriptor : names(OPEN_FILES)) {
+            Path file;
+            try {
+                file = Files.readSymbolicLink(OPEN_FILES.resolve(descriptor));
+            } catch (NoSuchFileException e) {
+                continue; // that of the listing
+            }
+            check(
+                    !file.startsWith(directory),
+                    "a stopped node has no open file",
+                    () -> String.valueOf(file.getFileName()));
+        }
     }
 }

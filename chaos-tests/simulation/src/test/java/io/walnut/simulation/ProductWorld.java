@@ -17,6 +17,7 @@ import io.walnut.simulation.operator.Backups;
 import io.walnut.simulation.operator.LostPacks;
 import io.walnut.simulation.operator.OlderVolumes;
 import io.walnut.simulation.operator.PackLedger;
+import io.walnut.simulation.operator.StoreFailures;
 import io.walnut.simulation.operator.Takeovers;
 import io.walnut.simulation.topic.GrowingMap;
 import io.walnut.simulation.topic.TopicChanges;
@@ -24,10 +25,13 @@ import io.walnut.simulation.topic.TopicViews;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Administration;
 import io.walnut.simulation.workload.BadRequests;
+import io.walnut.simulation.workload.ClientQuotas;
 import io.walnut.simulation.workload.Crowds;
 import io.walnut.simulation.workload.Describing;
+import io.walnut.simulation.workload.FullDisks;
 import io.walnut.simulation.workload.IndexDamage;
 import io.walnut.simulation.workload.Jobs;
+import io.walnut.simulation.workload.Metering;
 import io.walnut.simulation.workload.Mishaps;
 import io.walnut.simulation.workload.Races;
 import io.walnut.simulation.workload.Reading;
@@ -35,8 +39,10 @@ import io.walnut.simulation.workload.Recipes;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SmallHeap;
 import io.walnut.simulation.workload.TopicUse;
+import io.walnut.simulation.workload.WaitingConsumers;
 import io.walnut.simulation.workload.Writing;
 import io.walnut.units.TimeSpan;
+import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
@@ -68,6 +74,7 @@ public final class ProductWorld implements World {
     private final List<Activity.Action> actions = new ArrayList<>();
 
     private Scene scene;
+    private boolean finished;
     private Administration administration;
     private Reading reading;
     private List<Activity> activities;
@@ -98,6 +105,10 @@ public final class ProductWorld implements World {
         if (version < StateVersion.latest()) {
             group.commit(1, scheduler.millis(), new Command.Upgrade(version).encode());
             group.commit(1, scheduler.millis(), new Command.Create(scheduler.millis(), "b").encode());
+            if (version == 1) {
+                var settings = new LogSettings(0, random.nextLong(40), 0, 0);
+                group.commit(1, scheduler.millis(), new Command.Alter("b", Command.ANY_LOG, settings).encode());
+            }
             group.nodes.forEach(node -> node.reportedVersion = version);
         }
         continueOn(group);
@@ -117,6 +128,7 @@ public final class ProductWorld implements World {
         limits.put("tier.max-delay", Scene.pick(random, List.of("1s", "10m")));
         limits.put("tier.delete-delay", Scene.pick(random, List.of("10m", "24h")));
         limits.put("storage.erase-within", Archiving.eraseWithin(random, limits.get("tier.delete-delay")));
+        limits.putAll(ClientQuotas.choose(random));
         return limits;
     }
 
@@ -152,6 +164,11 @@ public final class ProductWorld implements World {
                 new TopicViews(scene),
                 new ShareGroup(scene),
                 new LimitedUsers(scene),
+                new WaitingConsumers(scene),
+                new Metering(scene),
+                new ClientQuotas(scene),
+                new FullDisks(scene),
+                new StoreFailures(scene, packs),
                 new Archiving(scene, packs)); // last, because its final check lets days pass
         var weights = new SplittableRandom(weightSeed);
         actions.clear();
@@ -210,6 +227,7 @@ public final class ProductWorld implements World {
         scene.awaitClients();
         letDaysPass(16);
         FinalChecks.afterDeletion(scene);
+        finished = true;
     }
 
     /** In several parts, because some jobs first note a time, and act when they find that it has passed. */
@@ -228,6 +246,9 @@ public final class ProductWorld implements World {
         errors.stop();
         try {
             scene.group.close();
+            if (finished) {
+                FinalChecks.afterStop(directory);
+            }
         } finally {
             DurableFiles.deleteTree(directory);
         }

@@ -227,7 +227,7 @@ final class TailWaiters implements LogStateMachine.Listener, AutoCloseable {
 
     private void run() {
         PeriodicTask wake = new PeriodicTask("wake the readers that wait for records", this::wakeDue);
-        while (!closed) {
+        while (!closed && !Thread.currentThread().isInterrupted()) {
             // These are checked here, because the task may have consumed an unpark.
             if (changed.isEmpty() && !replaced.get()) {
                 environment.park(all.isEmpty() ? Long.MAX_VALUE : nextTickNanos - environment.nanoTime());

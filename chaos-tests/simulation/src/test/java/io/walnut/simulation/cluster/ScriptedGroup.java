@@ -1,5 +1,6 @@
 package io.walnut.simulation.cluster;
 
+import com.google.common.io.Closer;
 import io.walnut.node.raft.members.UpgradeSchedule;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.simulation.model.Model;
@@ -188,8 +189,10 @@ public final class ScriptedGroup implements Closeable {
     public void close() throws IOException {
         closed = true;
         nodes.forEach(SimulatedNode::disconnectForGood);
-        for (SimulatedNode node : nodes) {
-            node.crash();
+        try (Closer all = Closer.create()) { // also after a node has broken a rule
+            nodes.reversed().forEach(node -> {
+                Closeable _ = all.register(node::crash);
+            });
         }
     }
 }

@@ -166,6 +166,11 @@ public final class SimulatedNode {
         }
     }
 
+    /** Does at once what a node's maintenance does from time to time. */
+    public void maintainIndex() throws IOException {
+        while (member.state.maintain(Long.MAX_VALUE)) {}
+    }
+
     /** Few snapshots are ever loaded by a node, so each one is loaded here. */
     private void checkSnapshot(MemberDisk.Snapshot snapshot) throws IOException {
         StateRules.checkSnapshot(

@@ -28,7 +28,10 @@ import java.util.random.RandomGenerator;
  */
 public final class SimulatedStore {
     private final Scheduler scheduler;
-    private final NavigableMap<String, Stored> objects = new TreeMap<>();
+    private final NavigableMap<String, Stored> volume = new TreeMap<>();
+    private NavigableMap<String, Stored> objects = volume;
+
+    public boolean refusesPacks;
 
     /** The share of the requests that fail. */
     public double failureRate;
@@ -61,6 +64,11 @@ public final class SimulatedStore {
 
     public SimulatedStore(Scheduler scheduler) {
         this.scheduler = scheduler;
+    }
+
+    /** While the volume is not mounted, all requests go to an empty store. */
+    public void setMounted(boolean mounted) {
+        objects = mounted ? volume : new TreeMap<>();
     }
 
     public List<String> names(String prefix) {
@@ -123,6 +131,9 @@ public final class SimulatedStore {
         return new ObjectStore() {
             @Override
             public void put(String name, ByteBuffer content) throws IOException {
+                if (refusesPacks && name.endsWith(".pack")) {
+                    throw new IOException("the store refuses " + name);
+                }
                 var stored = new Stored(ByteString.copyFrom(content.duplicate()), scheduler.millis());
                 if (environment != null
                         && name.endsWith(".pack")

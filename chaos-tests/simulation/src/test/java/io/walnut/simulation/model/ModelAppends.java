@@ -68,6 +68,7 @@ final class ModelAppends {
         Grounds rest = model.ofOlderState()
                 .and(model.queues.grounds(all.settlements(), !records.isEmpty(), all.timestampMs()));
         all.moves().forEach(move -> rest.and(model.cursors.grounds(move, all.timestampMs())));
+        rest.may(model.limits.lacksRoom(all.moves()), Reason.TOO_MANY_CURSORS);
         if (!(result instanceof Result.Appends(List<Result.AppendOutcome> outcomes))) {
             rest.judge(((Result.Rejected) result).rejection(), "the atomic append");
             return;

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 
 /** The limits that the manual gives for the producers, cursors, jobs and transactional ids, as the seed has lowered them. */
 public final class ModelLimits {
@@ -73,6 +74,16 @@ public final class ModelLimits {
 
     boolean lacksRoom(ModelLog log, String cursor) {
         return log.cursors.size() == maxCursors && !log.cursors.containsKey(cursor);
+    }
+
+    boolean lacksRoom(List<Command.CursorMove> moves) {
+        return moves.stream()
+                .filter(move -> move.offset() != Command.NO_CURSOR
+                        && !model.log(move.logId()).cursors.containsKey(move.cursor()))
+                .collect(Collectors.groupingBy(move -> model.log(move.logId()), Collectors.counting()))
+                .entrySet()
+                .stream()
+                .anyMatch(added -> added.getKey().cursors.size() + added.getValue() > maxCursors);
     }
 
     private void accept(Command command, Result result) {

@@ -22,6 +22,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
@@ -32,6 +33,9 @@ import java.util.stream.IntStream;
  */
 record Mutant(String file, int position, Mutation mutation, String place) {
     private static final Set<String> LEFT_ALONE = Set.of("toString", "hashCode", ConstantDescs.CLASS_INIT_NAME);
+
+    /** The checks of invariants find nothing in a correct state, so only the tests that damage a state can measure them. */
+    private static final Pattern SELF_CHECK = Pattern.compile("StateCheck|Violations|checkInvariants|checkBounds");
 
     /** Returns all mutants of a class. */
     static List<Mutant> of(String file) throws IOException {
@@ -48,7 +52,9 @@ record Mutant(String file, int position, Mutation mutation, String place) {
                             ? call.name().stringValue()
                             : instruction.opcode().name();
                     for (Mutation mutation : Mutation.values()) {
-                        if (mutation.fits(element) && !LEFT_ALONE.contains(name)) {
+                        if (mutation.fits(element)
+                                && !LEFT_ALONE.contains(name)
+                                && !SELF_CHECK.matcher(file + name).find()) {
                             String type = file.substring(file.lastIndexOf('/') + 1, file.lastIndexOf('.'));
                             all.add(new Mutant(file, position, mutation, type + "." + name + ":" + line + " " + what));
                         }

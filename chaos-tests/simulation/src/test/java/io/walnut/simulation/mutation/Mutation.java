@@ -36,7 +36,7 @@ enum Mutation {
             Opcode.IAND, Opcode.IOR,
             Opcode.LAND, Opcode.LOR)),
 
-    /** Applies to methods without a result, except for constructors and log messages. */
+    /** Applies to methods without a result, except for constructors, log messages and the suppressed exceptions that the compiler adds. */
     DROP_CALL(Map.of());
 
     @SuppressWarnings("ImmutableEnumChecker") // it is never changed
@@ -62,6 +62,7 @@ enum Mutation {
                 this == DROP_CALL
                         && call.typeSymbol().returnType().equals(ConstantDescs.CD_void)
                         && !call.name().equalsString(ConstantDescs.INIT_NAME)
+                        && !call.name().equalsString("addSuppressed")
                         && !call.owner().asInternalName().startsWith("org/slf4j/");
             default -> false;
         };

@@ -148,7 +148,7 @@ public final class LostPacks implements Activity {
             operator.say("puts the pack back from a backup");
             store.direct().put(damaged.name(), copy.get());
             lost = List.of();
-        } else if (remedy == 1) {
+        } else if (remedy == 1 || !canRecogniseStore()) {
             store.undoDamage();
             lost = List.of();
         } else {
@@ -165,6 +165,12 @@ public final class LostPacks implements Activity {
             }
             trimPast(random, lost);
         }
+    }
+
+    /** Without this, the leader cannot tell a loss from a wrong mount. */
+    private boolean canRecogniseStore() {
+        return scene.model.archive().neededPacks().size() > 1
+                || !store.names("lineage/" + scene.group.history).isEmpty();
     }
 
     private void acceptLoss(SimulatedNode leader, List<ArchiveAdmin.Place> places) {

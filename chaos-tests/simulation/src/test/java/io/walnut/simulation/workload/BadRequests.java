@@ -2,6 +2,8 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnknownFieldSet;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.Consistency;
 import io.walnut.node.service.CursorUpdate;
@@ -14,6 +16,10 @@ import io.walnut.node.service.ReadFilter;
 import io.walnut.node.service.ReadSpec;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.protocol.v1.Header;
+import io.walnut.protocol.v1.Record;
+import io.walnut.protocol.v1.RecordBatch;
+import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ReadCheck;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogPolicy.Setting;
@@ -28,6 +34,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
 import java.util.random.RandomGenerator;
 import java.util.zip.CRC32C;
@@ -51,6 +58,7 @@ public final class BadRequests implements Activity {
         this.client = new SimulatedClient(scene, "The careless client");
         addLogs();
         addAppends();
+        addRecords();
         addCursors();
         addQueues();
     }
@@ -172,6 +180,70 @@ public final class BadRequests implements Activity {
                         service.appends().appendAll(call, List.of(), Collections.nCopies(4097, move("c", 0, 0)))));
     }
 
+    private void addRecords() {
+        var large = ByteString.copyFrom(new byte[1 << 20]);
+        var name = Header.newBuilder().setName("h");
+        UnknownFieldSet unknown = UnknownFieldSet.newBuilder()
+                .addField(
+                        99,
+                        UnknownFieldSet.Field.newBuilder()
+                                .addLengthDelimited(large)
+                                .build())
+                .build();
+        refused(
+                "a delete without a key",
+                Code.INVALID_ARGUMENT,
+                1,
+                Record.newBuilder().setDelete(true));
+        refused(
+                "a delete with a value",
+                Code.INVALID_ARGUMENT,
+                1,
+                Record.newBuilder().setDelete(true).setKey(ByteString.EMPTY).setValue(ByteString.copyFromUtf8("v")));
+        refused(
+                "a negative time to live",
+                Code.INVALID_ARGUMENT,
+                1,
+                Record.newBuilder().setTimeToLiveMs(-1));
+        refused(
+                "1,025 headers",
+                Code.RECORD_TOO_LARGE,
+                1,
+                Record.newBuilder().addAllHeaders(Collections.nCopies(1025, name.build())));
+        refused(
+                "a large key and value",
+                Code.RECORD_TOO_LARGE,
+                1,
+                Record.newBuilder().setKey(ByteString.copyFromUtf8("k")).setValue(large));
+        refused(
+                "a large header",
+                Code.RECORD_TOO_LARGE,
+                1,
+                Record.newBuilder().addHeaders(name.clone().setValue(large)));
+        refused(
+                "a large unknown field",
+                Code.RECORD_TOO_LARGE,
+                1,
+                Record.newBuilder().setUnknownFields(unknown));
+        refused("a large batch", Code.RECORD_TOO_LARGE, 5, Record.newBuilder().setValue(large.substring(100)));
+        Map<String, byte[]> malformed = new TreeMap<>(Map.of(
+                "a value that is a number", new byte[] {10, 2, 16, 1},
+                "a time that is a string", new byte[] {10, 2, 34, 0},
+                "a header name that is not UTF-8", new byte[] {10, 5, 26, 3, 10, 1, -1},
+                "the end of a group that has not begun", new byte[] {10, 1, 124}));
+        malformed.forEach((what, bytes) ->
+                invalid(what, (service, call) -> append(service, call, raw(ByteBuffer.wrap(bytes), 1))));
+    }
+
+    private void refused(String what, Code code, int count, Record.Builder record) {
+        all.add(new BadRequest(what, code, (service, call) -> {
+            RecordBatch batch = RecordBatch.newBuilder()
+                    .addAllRecords(Collections.nCopies(count, record.build()))
+                    .build();
+            return append(service, call, raw(ByteBuffer.wrap(batch.toByteArray()), count));
+        }));
+    }
+
     private void addCursors() {
         invalid(
                 "a cursor without a name",
@@ -241,6 +313,11 @@ public final class BadRequests implements Activity {
     }
 
     private void send(BadRequest request) throws Exception {
+        boolean hasQuota = ClientQuotas.applyIn(scene)
+                || scene.model.find(LOG).filter(ModelLog::hasQuota).isPresent();
+        if (request.code == Code.RECORD_TOO_LARGE && hasQuota) {
+            return; // it would use up the quota for minutes
+        }
         client.say("sends " + request.what);
         Reasons reasons = scene.reasons()
                 .log(LOG)

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 
 /** Clients that use many logs, producers, idempotency keys, cursors and transactional ids, and so cross the lowered thresholds. */
 public final class Crowds implements Activity {
@@ -198,6 +199,24 @@ public final class Crowds implements Activity {
                             ? node.service().cursors().remove(call, log.id(), update)
                             : node.service().cursors().commit(call, log.id(), update));
         }
+        addTwoCursors(log);
+    }
+
+    /** Makes room for one cursor, and then adds two in one command. */
+    private void addTwoCursors(LogInfo log) throws Exception {
+        List<CursorUpdate> moves = Stream.of("reader-0", "pair-a", "pair-b")
+                .map(cursor -> new CursorUpdate(log.name(), cursor, 0, OptionalLong.empty(), Command.NO_EPOCH))
+                .toList();
+        crowd.say("adds two cursors to " + log.name() + " at once");
+        for (CursorUpdate move : moves) {
+            crowd.call(
+                    scene.reasons().log(log),
+                    (node, call) -> node.service().cursors().remove(call, log.id(), move));
+        }
+        unless(
+                log,
+                Result.Reason.TOO_MANY_CURSORS,
+                (node, call) -> node.service().appends().appendAll(call, List.of(), moves.subList(1, 3)));
     }
 
     private void useNamedProducers(RandomGenerator random) throws Exception {

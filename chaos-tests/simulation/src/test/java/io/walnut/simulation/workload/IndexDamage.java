@@ -4,11 +4,16 @@ import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
+import io.walnut.node.simulation.BrokenRule;
 import io.walnut.simulation.cluster.MemberDisk;
 import io.walnut.simulation.cluster.ScriptedGroup;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.StateRules;
+import io.walnut.wal.io.FileChannelStorage;
+import io.walnut.wal.io.Storage;
+import io.walnut.wal.io.StorageFile;
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.NewerImageException;
 import io.walnut.wal.logs.machine.IndexMaintenance;
 import io.walnut.wal.logs.machine.IndexPage;
 import io.walnut.wal.logs.machine.LogStateMachine;
@@ -28,7 +33,8 @@ import java.util.stream.Stream;
 public record IndexDamage(Scene scene) implements Activity {
     @Override
     public List<Event> events() {
-        return List.of(new Event(1, this::damageKeyFile), new Event(1, this::runSpare));
+        return List.of(
+                new Event(1, this::damageKeyFile), new Event(1, this::damageImage), new Event(1, this::runSpare));
     }
 
     private void damageKeyFile(RandomGenerator random) throws IOException {
@@ -141,9 +147,18 @@ public record IndexDamage(Scene scene) implements Activity {
                 Scene.pick(random, List.of(List.of(""), List.of(".copy"), List.of("", ".copy"), List.of("", ".copy")));
         scene.scheduler.say(suffixes.size() + " copies of one of its index files are damaged.");
         double place = random.nextDouble();
+        check(
+                isAcceptedInSnapshot(directory, name) && !hasDamage(spare, directory),
+                "an intact index file is accepted",
+                () -> name);
         for (String suffix : suffixes) {
             flipBit(directory.resolve(name + suffix), place);
         }
+        check(
+                isAcceptedInSnapshot(directory, name) != suffixes.contains(""),
+                "a damaged index file is refused",
+                () -> name);
+        check(hasDamage(spare, directory), "a check of the files finds the damage", () -> name);
         files.verify(name, _ -> {});
         files.repairFromCopies();
         boolean lost = suffixes.size() == 2;
@@ -162,6 +177,45 @@ public record IndexDamage(Scene scene) implements Activity {
         }
         checkSnapshot(spare, () -> {});
         check(files.lostFiles().isEmpty() && !files.needsImage(), "a lost index file is rebuilt", () -> "");
+    }
+
+    private static boolean hasDamage(LogsState spare, Path directory) throws IOException {
+        try (Storage storage = FileChannelStorage.existing(directory)) {
+            return IndexMaintenance.findDamage(spare.index(), storage).isPresent();
+        }
+    }
+
+    /** No damage may go unnoticed, or cause another exception than the one that makes a node use its other snapshot. */
+    private void damageImage(RandomGenerator random) throws IOException {
+        MemberDisk.Snapshot snapshot =
+                Scene.pick(random, scene.group.nodes).disk.snapshot().orElse(null);
+        if (snapshot == null) {
+            return;
+        }
+        scene.scheduler.say("A spare member tries damaged copies of an image.");
+        for (int left = 20; left > 0; left--) {
+            byte[] bytes = snapshot.image().toByteArray();
+            int at = (int) (random.nextDouble() * Math.min(bytes.length, random.nextBoolean() ? 80 : bytes.length));
+            bytes[at] ^= (byte) (1 << random.nextInt(Byte.SIZE));
+            int length = random.nextInt(5) == 0 ? at : bytes.length;
+            try {
+                LogStateMachine _ = LogStateMachine.load(new ByteArrayInputStream(bytes, 0, length));
+            } catch (MalformedException e) {
+                check(!(e instanceof NewerImageException), "a damaged image is refused", e::getMessage);
+                continue;
+            }
+            throw new BrokenRule("a damaged image is refused", "byte " + at + " of " + length);
+        }
+    }
+
+    private static boolean isAcceptedInSnapshot(Path directory, String name) throws IOException {
+        try (Storage storage = FileChannelStorage.existing(directory);
+                StorageFile file = storage.open(name, false)) {
+            IndexMaintenance.verify(name, file);
+            return true;
+        } catch (MalformedException e) {
+            return false;
+        }
     }
 
     private record OtherMember(LogStateMachine state) implements IndexMaintenance.Replicas {

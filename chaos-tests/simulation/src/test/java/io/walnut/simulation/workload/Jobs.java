@@ -16,10 +16,14 @@ import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.WrittenRecord;
+import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Settlement;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.Backlogs;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -27,6 +31,7 @@ import java.util.OptionalLong;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import jdk.jfr.Event;
 
 /** Consumers of queues that are slow, fail, die and repeat their requests, and the operator of these queues. */
@@ -58,7 +63,8 @@ public final class Jobs implements Activity {
 
     private void operate(RandomGenerator random) throws Exception {
         String name = Scene.pick(random, NAMES);
-        switch (random.nextInt(8)) {
+        switch (random.nextInt(9)) {
+            case 8 -> importJobs(random, Scene.anyLog(random));
             case 0 -> {
                 operator.say("deletes the queue of " + name);
                 operator.call(usesQueue(name), (node, call) -> {
@@ -93,6 +99,48 @@ public final class Jobs implements Activity {
         }
     }
 
+    /** Makes the call with which {@code restore-log} brings back the unfinished jobs. */
+    private void importJobs(RandomGenerator random, String name) throws Exception {
+        LogInfo log = operator.describe(name);
+        long next = Math.clamp(scene.anyOffset(random, name), 0, log.endOffset());
+        var unfinished = new OffsetRanges.Builder();
+        LongStream.range(Math.max(0, next - 6), next)
+                .filter(_ -> random.nextBoolean())
+                .forEach(offset -> unfinished.add(offset, offset + 1));
+        OffsetRanges jobs = unfinished.build();
+        if (hasQueue(model.log(log.id()))) {
+            operator.say("resets the queue of " + name + " to " + next + ", with the jobs " + jobs);
+            operator.call((node, call) -> {
+                node.service().queues().reset(call, log, QUEUE, next, jobs);
+                return true;
+            });
+        }
+    }
+
+    /** The lag that the alerts use has all jobs that are ready, and none that is delayed. */
+    private void checkLag(SimulatedNode at, ModelLog log, QueueInfo queue) {
+        long nowMs = scene.scheduler.millis();
+        at.running()
+                .filter(node -> node.member().appliedIndex() == model.index())
+                .ifPresent(node -> {
+                    LogStateMachine state = node.member().logs().pages().index();
+                    long due = new Backlogs(state)
+                            .dueJobs(state.describe(log.id).orElseThrow(), QUEUE, queue, nowMs)
+                            .records();
+                    long ready = model.queues.ready(log, QUEUE, nowMs).size();
+                    long delayed = log.live()
+                            .filter(record -> record.offset >= queue.nextOffset()
+                                    && record.offset < log.stableOffset()
+                                    && record.appendedMs + queue.settings().delayMs()
+                                            > nowMs + model.clocks.slackSince(record.appendedIndex))
+                            .count();
+                    check(
+                            ready <= due && due <= queue.depth() - delayed,
+                            "the lag of a queue counts the jobs that are due",
+                            () -> due + " are due, " + ready + " ready and " + delayed + " delayed in " + queue);
+                });
+    }
+
     private Reasons usesQueue(String name) {
         return scene.reasons()
                 .logOrTopic(name)
@@ -115,6 +163,7 @@ public final class Jobs implements Activity {
             check(found.size() == logs.size(), "a queue counts its jobs", found::toString);
             for (int i = 0; i < logs.size(); i++) {
                 model.queues.compare(logs.get(i), QUEUE, found.get(i).queue(), scene.scheduler.millis());
+                checkLag(at, logs.get(i), found.get(i).queue());
             }
         }
     }

@@ -12,6 +12,7 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.service.TopicName;
 import io.walnut.node.service.TopicRouter;
+import io.walnut.node.simulation.BrokenRule;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
@@ -34,6 +35,8 @@ import jdk.jfr.Event;
 
 /** Reads, tails, gets, searches and counts at any node. Each answer must agree with a scan of the model. */
 public final class Reading implements Activity {
+    private static final Duration HEARTBEAT = Duration.ofSeconds(1);
+
     private final Scene scene;
     private final Model model;
     private final SimulatedClient reader;
@@ -84,7 +87,11 @@ public final class Reading implements Activity {
                 .may(Code.OFFSET_TRIMMED, log, found -> stopsAtGaps && hasGap(found, scan.nextOffset, found.end));
         reader.say("reads " + log + " from offset " + from + " at " + at.id + freshness.text
                 + (key == null ? "" : ", with a filter"));
+        long pauseMs = random.nextInt(6) == 0 ? random.nextLong(1000) : 0;
         reader.callAt(at, reasons, (node, call) -> {
+            if (pauseMs > 0) {
+                pause(scan, pauseMs);
+            }
             node.service().reads().read(call, spec, maxRecords, maxBytes, scan);
             return null;
         });
@@ -96,6 +103,16 @@ public final class Reading implements Activity {
                 !stopsAtGaps || scan.records.size() == Math.max(0, scan.nextOffset - from),
                 "a reader that accepts no gaps gets none",
                 scan.records::toString);
+    }
+
+    /** Acts like a client whose connection is congested. */
+    private void pause(Scan scan, long millis) {
+        Thread thread = Thread.currentThread();
+        scan.paused = true;
+        scene.scheduler.after(Duration.ofMillis(millis).toNanos(), () -> {
+            scan.paused = false;
+            LockSupport.unpark(thread);
+        });
     }
 
     private static boolean hasGap(ModelLog log, long from, long to) {
@@ -158,13 +175,78 @@ public final class Reading implements Activity {
                 scan.cancelled = true;
                 LockSupport.unpark(thread);
             });
+            watchHeartbeats(scan, log);
             try {
-                node.service().reads().tail(call, spec, 1000, scan);
+                node.service().reads().tail(call, spec, HEARTBEAT.toMillis(), scan);
             } finally {
                 scan.cancelled = true;
             }
             return null;
         });
+    }
+
+    /** A tail without new records gets heartbeats at the interval that it has asked for, and no more. */
+    private void watchHeartbeats(Scan scan, LogInfo log) {
+        long[] pages = {0};
+        long[] lastNanos = {0};
+        scan.onPage = advanced -> {
+            long sentNanos = scene.scheduler.nanoTime();
+            boolean atEnd = scan.nextOffset >= model.log(log.id()).end;
+            long page = ++pages[0];
+            check(
+                    advanced
+                            || page == 1
+                            || !atEnd
+                            || model.log(log.id()).sealed
+                            || sentNanos - lastNanos[0] >= HEARTBEAT.toNanos() / 2,
+                    "a tail gets its heartbeats",
+                    () -> "one comes too early");
+            lastNanos[0] = sentNanos;
+            scene.scheduler.after(HEARTBEAT.plusMillis(50).toNanos(), () -> {
+                if (pages[0] == page && atEnd && !scan.cancelled && scene.troubles.wasStableSince(sentNanos)) {
+                    scene.scheduler.fail(new BrokenRule("a tail gets its heartbeats", "one is missing"));
+                }
+            });
+        };
+    }
+
+    @Override
+    public void afterQuietWeek(RandomGenerator random) {
+        if (Scene.LOGS.stream().allMatch(log -> model.find(log).isPresent())) {
+            follower.start(random, own -> {
+                tail(own);
+                tailAtLostNode(Scene.anyLog(own));
+            });
+        }
+    }
+
+    private void tailAtLostNode(String name) throws Exception {
+        LogInfo log = follower.describe(name);
+        SimulatedNode leader = scene.group.leader().orElseThrow();
+        SimulatedNode lost = scene.group.nodes.stream()
+                .filter(node -> !node.equals(leader))
+                .findFirst()
+                .orElseThrow();
+        var spec = new ReadSpec(name, log.id(), log.endOffset(), Consistency.LINEARIZABLE, null, null, true);
+        var scan = new Scan(new ReadCheck(model), spec.fromOffset(), 0);
+        scan.onPage = _ -> {
+            if (!lost.isCutOff()) {
+                lost.setCutOff(true);
+            }
+        };
+        follower.say("follows " + name + " at " + lost.id + ", which is then cut off");
+        long beganMs = scene.scheduler.millis();
+        Reply<?> reply = Reply.callAt(follower, lost, (node, call) -> {
+            node.service().reads().tail(call, spec, 0, scan);
+            return null;
+        });
+        long tookMs = scene.scheduler.millis() - beganMs;
+        check(
+                log.sealed() || (reply.code() == Code.UNAVAILABLE && tookMs < 5_000),
+                "a tail leaves a node that is cut off",
+                () -> reply + " after " + tookMs + " ms");
+        lost.setCutOff(false);
+        follower.environment.sleep(Duration.ofSeconds(1));
     }
 
     private void get(SimulatedNode at, String name, String key) throws Exception {

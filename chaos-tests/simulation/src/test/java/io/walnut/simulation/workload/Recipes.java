@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
 import jdk.jfr.Event;
 
 /** The manual's recipes, each with a pause between its read and its write in which anything may happen. */
@@ -36,6 +37,7 @@ public final class Recipes implements Activity {
     private final SimulatedClient bank;
     private final SimulatedClient table;
     private final List<SimulatedClient> workers;
+    private final List<SimulatedClient> rivals;
 
     /** By the id of the input log: the offset up to which the workers have stored their results. */
     private final Map<Long, Long> processed = new HashMap<>();
@@ -44,6 +46,9 @@ public final class Recipes implements Activity {
         this.scene = scene;
         this.model = scene.model;
         this.counter = new SimulatedClient(scene, "The counter");
+        this.rivals = IntStream.rangeClosed(1, 3)
+                .mapToObj(number -> new SimulatedClient(scene, "Rival counter " + number))
+                .toList();
         this.bank = new SimulatedClient(scene, "The bank");
         this.table = new SimulatedClient(scene, "The table");
         this.workers = List.of(new SimulatedClient(scene, "Worker 1"), new SimulatedClient(scene, "Worker 2"));
@@ -52,7 +57,9 @@ public final class Recipes implements Activity {
     @Override
     public List<Event> events() {
         return List.of(
-                counter.event(6, this::compareAndSet),
+                counter.event(
+                        6, random -> compareAndSet(random, counter, Scene.anyLog(random), Scene.anyKey(random), true)),
+                new Event(2, this::contend),
                 bank.event(5, this::transfer),
                 table.event(3, this::buildTable),
                 new Event(5, random -> {
@@ -65,10 +72,24 @@ public final class Recipes implements Activity {
         client.environment.sleep(Duration.ofMillis(random.nextLong(random.nextInt(4) == 0 ? 3000 : 100)));
     }
 
+    /** Several clients change one key at once, so that one's command comes between the lookup and the command of another. */
+    private void contend(RandomGenerator random) {
+        List<ModelLog> compacted = model.logs().stream()
+                .filter(log -> log.isCompacted() && Scene.LOGS.contains(log.name))
+                .toList();
+        if (!compacted.isEmpty()) {
+            String log = Scene.pick(random, compacted).name;
+            String key = Scene.anyKey(random);
+            rivals.forEach(rival -> rival.start(random, own -> compareAndSet(own, rival, log, key, false)));
+        }
+    }
+
     /** No update is lost: the new value directly follows the one from which it was computed. */
-    private void compareAndSet(RandomGenerator random) throws Exception {
-        LogInfo log = counter.describe(Scene.anyLog(random));
-        var next = new WrittenRecord(Scene.anyKey(random), scene.newValue());
+    private void compareAndSet(
+            RandomGenerator random, SimulatedClient counter, String name, String text, boolean thinks)
+            throws Exception {
+        LogInfo log = counter.describe(name);
+        var next = new WrittenRecord(text, scene.newValue());
         ByteBuffer key = StandardCharsets.UTF_8.encode(next.key());
         long seen = counter.callAt(
                         counter.anyNode(random),
@@ -80,7 +101,9 @@ public final class Recipes implements Activity {
                                 .get(call, TopicName.of(log.name()), key, Consistency.LINEARIZABLE, null))
                 .map(found -> found.record().baseOffset())
                 .orElse(KeyChecks.ABSENT);
-        think(counter, random);
+        if (thinks) {
+            think(counter, random);
+        }
         model.promises.whenAppended(next, record -> {
             List<ModelRecord> since = record.log
                     .live()

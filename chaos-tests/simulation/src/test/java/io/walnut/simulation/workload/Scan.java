@@ -3,12 +3,14 @@ package io.walnut.simulation.workload;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.ReadSink;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.simulation.BrokenRule;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ReadCheck;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /** Collects the pages of a read or a tail, and has the model check each one. */
@@ -22,8 +24,12 @@ public final class Scan implements ReadSink {
 
     public long nextOffset;
     boolean cancelled;
+    boolean paused;
     int lastBatchRecords;
     private long lastBatchOffset = -1;
+
+    /** Is told of each page whether it has moved the reader on. */
+    Consumer<Boolean> onPage = _ -> {};
 
     /** Selects the records that the reader has asked for. */
     Predicate<WrittenRecord> filter = _ -> true;
@@ -48,7 +54,7 @@ public final class Scan implements ReadSink {
 
     @Override
     public boolean isReady() {
-        return true;
+        return !paused;
     }
 
     @Override
@@ -58,6 +64,7 @@ public final class Scan implements ReadSink {
 
     @Override
     public void send(LogInfo described, RecordPage page, boolean atEnd) {
+        BrokenRule.check(!paused, "a reader that is not ready gets no page", page::toString);
         NavigableMap<Long, WrittenRecord> found = new TreeMap<>();
         for (RecordPage.Run run : page.runs()) {
             long offset = run.baseOffset();
@@ -75,6 +82,7 @@ public final class Scan implements ReadSink {
             lastBatchOffset = batchOffset;
             check.timestamp(expected, run.baseOffset() + run.count() - 1, run.timestampMs());
         }
+        onPage.accept(page.nextOffset() > nextOffset);
         records.putAll(found);
         log = described;
         nextOffset = page.nextOffset();

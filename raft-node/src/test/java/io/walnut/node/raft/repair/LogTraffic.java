@@ -116,6 +116,28 @@ final class LogTraffic {
         }
     }
 
+    /** Fills some segments with dead records, behind a live one that keeps them from being deleted whole. */
+    void appendGarbage(RandomGenerator random) throws IOException {
+        SimulatedMember leader = raft.leader().orElseThrow();
+        scheduler.say(leader + " appends many records to the busy log, and trims them.");
+        for (int i = 0; i < 8; i++) {
+            raft.propose(leader, new Command.Append(0, List.of(batch(random, Log.QUIET, 0))));
+            for (int entry = 0; entry < 6; entry++) {
+                raft.propose(
+                        leader,
+                        new Command.Append(
+                                0,
+                                Stream.generate(() -> batch(random, Log.BUSY, 0))
+                                        .limit(6)
+                                        .toList()));
+            }
+            raft.replicate(Integer.MAX_VALUE);
+        }
+        raft.propose(
+                leader, new Command.Trim(Log.BUSY.toString(), Log.BUSY.id(), raft.history.endOffset(Log.BUSY.id())));
+        raft.replicate(Integer.MAX_VALUE);
+    }
+
     /** Removes a new record, and often no older one. Needs a leader that can commit. */
     void appendAndRemove(RandomGenerator random) throws IOException {
         SimulatedMember leader = raft.leader().orElseThrow();

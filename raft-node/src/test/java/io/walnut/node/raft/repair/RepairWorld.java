@@ -385,6 +385,9 @@ public final class RepairWorld implements World {
     }
 
     private void checkCleaning() throws IOException {
+        if (scheduler.random().nextBoolean()) {
+            traffic.appendGarbage(scheduler.random());
+        }
         for (int i = 0; i < 2; i++) { // Raft needs its last entry, so that must be a new one
             raft.markCommit(raft.leader().orElseThrow());
             raft.replicate(Integer.MAX_VALUE);

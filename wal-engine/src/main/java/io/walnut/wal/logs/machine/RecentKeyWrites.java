@@ -132,7 +132,7 @@ final class RecentKeyWrites {
     void restore(Bytes source) throws MalformedException {
         long end = source.i64();
         size = source.i32();
-        if (size < 0 || size > CAPACITY || size > end) {
+        if (size < 0 || size > Threshold.KEY_WRITES.or(CAPACITY) || size > end) {
             throw new MalformedException("image: " + size + " of " + end + " writes of keys");
         }
         ring = new int[end == 0 ? 0 : CAPACITY];
