@@ -122,13 +122,13 @@ final class LogTraffic {
         scheduler.say(leader + " appends many records to the busy log, and trims them.");
         for (int i = 0; i < 8; i++) {
             raft.propose(leader, new Command.Append(0, List.of(batch(random, Log.QUIET, 0))));
-            for (int entry = 0; entry < 6; entry++) {
+            for (int entry = 0; entry < 12; entry++) {
                 raft.propose(
                         leader,
                         new Command.Append(
                                 0,
                                 Stream.generate(() -> batch(random, Log.BUSY, 0))
-                                        .limit(6)
+                                        .limit(3)
                                         .toList()));
             }
             raft.replicate(Integer.MAX_VALUE);
