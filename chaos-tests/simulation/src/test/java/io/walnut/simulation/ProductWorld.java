@@ -26,11 +26,13 @@ import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Administration;
 import io.walnut.simulation.workload.BadRequests;
 import io.walnut.simulation.workload.ClientQuotas;
+import io.walnut.simulation.workload.ClockCorrection;
 import io.walnut.simulation.workload.Crowds;
 import io.walnut.simulation.workload.Describing;
 import io.walnut.simulation.workload.FullDisks;
 import io.walnut.simulation.workload.IndexDamage;
 import io.walnut.simulation.workload.Jobs;
+import io.walnut.simulation.workload.LargestRequests;
 import io.walnut.simulation.workload.Metering;
 import io.walnut.simulation.workload.Mishaps;
 import io.walnut.simulation.workload.Races;
@@ -167,9 +169,12 @@ public final class ProductWorld implements World {
                 new WaitingConsumers(scene),
                 new Metering(scene),
                 new ClientQuotas(scene),
+                new LargestRequests(scene),
                 new FullDisks(scene),
                 new StoreFailures(scene, packs),
-                new Archiving(scene, packs)); // last, because its final check lets days pass
+                // These come last, because their final checks let days pass, and weaken the rules about times.
+                new Archiving(scene, packs),
+                new ClockCorrection(scene));
         var weights = new SplittableRandom(weightSeed);
         actions.clear();
         for (Activity activity : activities) {

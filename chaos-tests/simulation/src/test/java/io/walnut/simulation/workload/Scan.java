@@ -82,10 +82,11 @@ public final class Scan implements ReadSink {
             lastBatchOffset = batchOffset;
             check.timestamp(expected, run.baseOffset() + run.count() - 1, run.timestampMs());
         }
-        onPage.accept(page.nextOffset() > nextOffset);
+        boolean advanced = page.nextOffset() > nextOffset;
         records.putAll(found);
         log = described;
         nextOffset = page.nextOffset();
+        onPage.accept(advanced);
         if (atEnd && !limitsBytes && (maxRecords == 0 || records.size() < maxRecords)) {
             check.end(expected, nextOffset);
         }
