@@ -170,6 +170,7 @@ public final class BackupLocation {
                 time == null ? restoreTo("--to-index", Long.toString(index)) : restoreTo("--to-time", time.toString());
         try (var copies = new PackCopies(Optional.of(tier), member.groupId(), new PrintWriter(Writer.nullWriter()))) {
             copies.keep();
+            copies.resume();
             return OptionalLong.of(restore.into(member, scratch, copies, allowIncomplete));
         } catch (BackupEntries.MissingEntryException e) {
             return OptionalLong.empty();

@@ -123,10 +123,7 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
             List<String> needed =
                     successor.neededPacks().stream().map(Pack::name).sorted().toList();
             List<String> copies = copies(tier, member);
-            check(
-                    needed.isEmpty() || copies.equals(needed),
-                    "a restore leaves exactly the needed packs",
-                    () -> copies + " for " + needed);
+            check(copies.equals(needed), "a restore leaves exactly the needed packs", () -> copies + " for " + needed);
         }
         return Optional.of(new Restored(successor, tier, folder(member))).filter(_ -> whole);
     }

@@ -49,6 +49,7 @@ public final class PackCopies implements AutoCloseable {
     private final List<String> unfinished = new ArrayList<>();
 
     private boolean kept;
+    private boolean resumed;
     private @Nullable ObjectStore store;
 
     public PackCopies(Optional<ObjectStoreConfig> location, UUID groupId, PrintWriter err) {
@@ -57,9 +58,19 @@ public final class PackCopies implements AutoCloseable {
         this.err = err;
     }
 
+    /** Says that an earlier attempt may have left copies, which must be found even if this one needs no pack. */
+    public void resume() {
+        resumed = true;
+    }
+
     /** Copies all packs that the new cluster needs. Durable on return. May be called once. */
     public void copy(Collection<Pack> packs, PackSource source) throws IOException, InterruptedException {
         if (packs.isEmpty()) {
+            if (resumed && location.isPresent()) {
+                ObjectStore target = ObjectStores.open(location.get(), ThrottleWait.TEN_MINUTES);
+                store = target;
+                listEarlierCopies(target);
+            }
             return;
         }
         String amount = packs.stream().mapToLong(Pack::bytes).sum() + " bytes of archived records";
@@ -75,9 +86,7 @@ public final class PackCopies implements AutoCloseable {
                     "walnut: the copies are plaintext; to encrypt them, start again with --set tier.encryption.key-file=FILE");
         }
         err.flush();
-        target.list(
-                Pack.prefix(history).replaceFirst("/$", ""),
-                name -> PackId.parse(name).ifPresentOrElse(found::add, () -> unfinished.add(name)));
+        listEarlierCopies(target);
         // The earlier attempt has read back all its copies, except perhaps those of its last group.
         PackId unverified = found.stream()
                 .skip(Math.max(0, found.stream().count() - PackTransfers.GROUP))
@@ -93,6 +102,12 @@ public final class PackCopies implements AutoCloseable {
                 verify(target, copy.name(), content);
             }
         });
+    }
+
+    private void listEarlierCopies(ObjectStore target) throws IOException {
+        target.list(
+                Pack.prefix(history).replaceFirst("/$", ""),
+                name -> PackId.parse(name).ifPresentOrElse(found::add, () -> unfinished.add(name)));
     }
 
     /** The last byte of a verified copy shows that it still has its length, and that the key fits. */

@@ -138,6 +138,9 @@ public final class RestoreCommand implements Callable<Integer> {
         boolean resumed = Files.exists(idFile);
         DurableFiles.replace(idFile, StandardCharsets.UTF_8.encode(first.clusterId()));
         packs.keep();
+        if (resumed) {
+            packs.resume();
+        }
         try {
             return restore.into(Node.options(first, DataDirectory.raftIn(scratch)), scratch, packs, allowIncomplete);
         } catch (IOException | InterruptedException | RuntimeException e) {
