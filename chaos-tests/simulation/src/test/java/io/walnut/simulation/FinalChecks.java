@@ -26,6 +26,43 @@ final class FinalChecks {
 
     private static final Path OPEN_FILES = Path.of("/proc/self/fd");
 
+    /** The classes and fields that may have elements although no log is left. */
+    private static final Set<String> MAY_STAY = Set.of(
+            // Of a fixed size.
+            "NodeConfig",
+            "NodeMetrics",
+            "OpenParts.parts",
+            "TierLeader.others",
+            "KeyIndex.tailLocks",
+            "LogCatalog.attributeLocks",
+            "LogStateMachine.listeners",
+            "LogsState.listeners",
+            "StateUpgrade.supportSettings",
+            // Caches with a limit.
+            "BatchCommands.unpacked",
+            "KeyIndex.tails",
+            "RangeCache",
+            "RateLimiter.accounts",
+            "TopicNames.large",
+            "TierProblems.suspects",
+            "PackRewriter.suspects",
+            "PackRewriter.due",
+            "RetentionScheduler.unstoredHolds",
+            // What belongs to no log, or to an internal one.
+            "AccessTable",
+            "IdempotencyKeys",
+            "Rewinds.steps",
+            "LogsById.pages",
+            "LogsByName.blocks",
+            "DueLogs",
+            "KeyIndexer.files",
+            "ImageLayers.layers",
+            "IndexMaintenance.layers",
+            "PackSweeper.abandonedSinceMs",
+            "PackSweeper.straySinceMs",
+            // Kafka's fetch sessions are still open.
+            "TailWaiters");
+
     private FinalChecks() {}
 
     static void afterQuietWeek(Scene scene) {
@@ -73,6 +110,9 @@ final class FinalChecks {
                     "the WAL ends empty",
                     () -> node.id + " " + node.disk.entries().keySet());
             checkFiles(node, state);
+            SimulatedNode.Running run = node.running().orElseThrow();
+            var left = Leftovers.in(List.of(run.service(), run.logs(), state), MAY_STAY);
+            check(left.isEmpty(), "nothing leaks", () -> node.id + " still has " + left);
         }
         List<String> packs = scene.group.store.names(Pack.prefix(scene.group.history)).stream()
                 .filter(name -> name.endsWith(".pack"))

@@ -234,10 +234,15 @@ final class ShareConsumer {
             return;
         }
         Map<ModelLog, ShareFetchResponseData.PartitionData> parts = new LinkedHashMap<>();
-        response.data()
-                .responses()
-                .forEach(each ->
-                        each.partitions().forEach(part -> parts.put(partitions.get(part.partitionIndex()), part)));
+        for (var part : response.data().responses().stream()
+                .flatMap(each -> each.partitions().stream())
+                .toList()) {
+            if (part.partitionIndex() < partitions.size()) {
+                parts.put(partitions.get(part.partitionIndex()), part);
+            } else { // the session still has a partition that was deleted
+                check(part.errorCode() != Errors.NONE.code(), "what must be refused is refused", part::toString);
+            }
+        }
         List<Integer> attempts = new ArrayList<>();
         for (ModelLog log : partitions) {
             var part = parts.getOrDefault(log, new ShareFetchResponseData.PartitionData());

@@ -2,6 +2,7 @@ package io.walnut.simulation.model;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.check.Threshold;
@@ -14,10 +15,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 
 /** The limits that the manual gives for the producers, cursors, jobs and transactional ids, as the seed has lowered them. */
 public final class ModelLimits {
+    private static final int LEAST_ITEM_BYTES = 12;
+
     public final int maxProducers = Threshold.PRODUCERS.or(10_000);
     public final int maxNamedProducers = Threshold.NAMED_PRODUCERS.or(1_000);
     public final int maxCursors = Threshold.CURSORS.or(1_000);
@@ -62,6 +66,9 @@ public final class ModelLimits {
         if (command != null) {
             accept(command, result);
         }
+        HeapUsage usage = model.replica.heapUsage();
+        checkCount("producers", usage.producers(), log -> log.producers.ids().size());
+        checkCount("cursors", usage.cursors(), log -> log.cursors.size());
         for (ModelLog log : model.logs()) {
             check(log.cursors.size() <= maxCursors, "a log keeps its limits", () -> log.name);
             for (String queue : model.queues.of(log)) {
@@ -70,6 +77,19 @@ public final class ModelLimits {
                         model.queues.info(log, queue, 0).nextOffset());
             }
         }
+    }
+
+    /** The state may or may not still have a hidden log. */
+    private void checkCount(String kind, HeapUsage.Amount found, ToLongFunction<ModelLog> count) {
+        long least = model.logs().stream().mapToLong(count).sum();
+        long hidden = model.allLogs().stream()
+                .filter(log -> log.hidden)
+                .mapToLong(count)
+                .sum();
+        check(
+                least <= found.count() && found.count() <= least + hidden && found.bytes() >= LEAST_ITEM_BYTES * least,
+                "the use of the heap is counted",
+                () -> found + " for " + least + " " + kind);
     }
 
     boolean lacksRoom(ModelLog log, String cursor) {

@@ -43,6 +43,11 @@ public final class ModelQueues {
         long start;
 
         long renewedTerm;
+
+        // The totals after the previous entry, and the second and later attempts that the current one has begun.
+        QueueInfo.Totals totals = QueueInfo.Totals.NONE;
+        long laterAttempts;
+
         long configuredMs;
 
         /** A take that was planned before the settings changed may still have the old delay. */
@@ -376,6 +381,7 @@ public final class ModelQueues {
                         range.attempts() == ++job.attempts && job.attempts <= queue.settings.maxAttempts(),
                         "attempts are counted",
                         found);
+                queue.laterAttempts += job.attempts > 1 ? 1 : 0;
                 check(
                         job.attempts < queue.settings.maxAttempts()
                                 || range.size() == 1
@@ -528,6 +534,15 @@ public final class ModelQueues {
                     "no job is lost",
                     () -> key + " " + info + ", expected " + unfinished);
             compare(log, key.name, info, model.nowMs);
+            QueueInfo.Totals totals = info.totals();
+            check(
+                    totals.redeliveries() >= queue.totals.redeliveries() + queue.laterAttempts
+                            && totals.deadLetters() >= queue.totals.deadLetters()
+                            && totals.trimmed() >= queue.totals.trimmed(),
+                    "a queue counts its jobs",
+                    () -> key + " has " + totals + " after " + queue.totals);
+            queue.totals = totals;
+            queue.laterAttempts = 0;
             log.cursors.put(key.name, cursor);
         });
     }

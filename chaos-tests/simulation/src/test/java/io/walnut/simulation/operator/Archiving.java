@@ -16,6 +16,7 @@ import io.walnut.units.TimeSpan;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.BatchReader;
 import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
@@ -96,6 +97,7 @@ public final class Archiving implements Activity {
         }
         if (ledger.config.eraseWithin().isPositive() || random.nextBoolean()) {
             archiveAll(random);
+            checkPaging();
             var deadlines = new PackDeadlines(scene, ledger);
             removeSome(random);
             deadlines.watch();
@@ -123,6 +125,23 @@ public final class Archiving implements Activity {
                 scene.scheduler.runUntil(() -> due.stream().noneMatch(this::isLocal), Duration.ofSeconds(30)),
                 "records are archived within tier.max-delay",
                 () -> due.stream().filter(this::isLocal).toList().toString());
+    }
+
+    /** The first extent and the small ones at the end may stay beside those that are too few for a page. */
+    private void checkPaging() {
+        int most = 2 * Threshold.HEAP_EXTENTS.or(1_000);
+        check(
+                scene.scheduler.runUntil(
+                        () -> scene.model.logs().stream()
+                                .allMatch(log -> scene.model
+                                                .archive()
+                                                .extents(log.id)
+                                                .inHeap()
+                                                .size()
+                                        <= most),
+                        Duration.ofSeconds(10)),
+                "extents move from the heap into pages",
+                () -> "a log has more than " + most);
     }
 
     private boolean isLocal(ModelRecord record) {

@@ -8,6 +8,7 @@ import io.walnut.node.service.CallContext;
 import io.walnut.node.service.Consistency;
 import io.walnut.node.service.CursorUpdate;
 import io.walnut.node.service.JobOperations;
+import io.walnut.node.service.JobReceipt;
 import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.OffsetSpec;
@@ -277,6 +278,17 @@ public final class BadRequests implements Activity {
                 "a queue with the name of a Kafka group",
                 (service, call) -> service.queues()
                         .configure(call, LOG, "kafka/g", QueueOperations.Changes.NONE, OffsetSpec.START));
+        all.add(new BadRequest(
+                "a queue that starts beyond the end",
+                Code.OFFSET_BEYOND_END,
+                (service, call) -> service.queues()
+                        .configure(call, LOG, "bad", QueueOperations.Changes.NONE, new OffsetSpec.Exact(1L << 40))));
+        invalid("an extension of no time", (service, call) -> {
+            var receipt = new JobReceipt(
+                    service.logs().find(call, LOG, Consistency.LINEARIZABLE).id(), 0, 1);
+            var answer = new JobOperations.Answer(receipt.toString(), Settlement.Outcome.EXTEND, 0, "");
+            return service.jobs().settle(call, LOG, "bad", List.of(answer), List.of());
+        });
         invalid(
                 "a take of no jobs",
                 (service, call) -> service.jobs().take(call, LOG, "bad", new JobOperations.Demand(0, 1, 1, 0)));

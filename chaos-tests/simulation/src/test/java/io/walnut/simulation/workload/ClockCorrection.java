@@ -6,6 +6,7 @@ import io.walnut.node.service.AppendReceipt;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.units.TimeSpan;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.command.Command;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -16,6 +17,7 @@ import java.util.random.RandomGenerator;
 public final class ClockCorrection implements Activity {
     private static final String LOG = "timed";
     private static final Duration ERROR = Duration.ofHours(5);
+    private static final Duration LEASE = Duration.ofSeconds(2);
     private static final long TOLERANCE_MS = 2_000;
 
     private final Scene scene;
@@ -44,13 +46,18 @@ public final class ClockCorrection implements Activity {
         scene.scheduler.say("All clocks are " + TimeSpan.print(ERROR) + " ahead.");
         scene.model.clocks.goWrong(ERROR.toMillis(), false);
         setClocks(ERROR);
-        writer.start(random, _ -> append());
+        writer.start(random, _ -> {
+            append();
+            lease("first");
+        });
         scene.awaitClients();
 
         scene.scheduler.say("All clocks are right again.");
         scene.model.clocks.goRight(scene.scheduler.millis(), scene.model.index());
         setClocks(Duration.ZERO);
         writer.start(random, _ -> {
+            writer.environment.sleep(LEASE);
+            lease("second"); // the first lease must not last until the clocks have caught up
             AppendReceipt receipt = append();
             LogInfo log = writer.describe(LOG);
             for (long timeMs : List.of(receipt.timestampMs(), log.lastAppendMs(), log.createdMs())) {
@@ -67,6 +74,12 @@ public final class ClockCorrection implements Activity {
     private void setClocks(Duration error) {
         scene.group.nodes.forEach(node -> node.environment.setClockError(error));
         scene.scheduler.runFor(Duration.ofSeconds(5));
+    }
+
+    private void lease(String owner) throws Exception {
+        writer.call((node, call) -> node.service()
+                .cursors()
+                .lease(call, LOG, Command.ANY_LOG, "leased", owner, LEASE.toMillis(), Command.NO_EPOCH));
     }
 
     private AppendReceipt append() throws Exception {

@@ -90,6 +90,14 @@ public final class Metering implements Activity {
                 () -> client.call(
                         (node, call) -> node.service().appends().appendAll(call, List.of(atomic), List.of(move))));
 
+        NewBatch lost =
+                client.batch("missing", List.of(new WrittenRecord(null, scene.newValue())), null, OptionalLong.empty());
+        expect(
+                "appends to a missing topic",
+                new Counts(0, 0, 0, 1, 0, 0),
+                () -> Reply.call(
+                        client, 1, (node, call) -> node.service().router().append(call, lost)));
+
         NewBatch late = batch("k2", OptionalLong.of(0));
         expect(
                 "appends at an offset that is taken",

@@ -5,13 +5,16 @@ import static io.walnut.node.simulation.BrokenRule.check;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.Consistency;
 import io.walnut.node.service.LogDescription;
+import io.walnut.node.service.LogOffset;
 import io.walnut.node.service.ReadFilter;
 import io.walnut.node.service.ReadOperations;
 import io.walnut.node.service.ReadSpec;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.ServiceOperation;
 import io.walnut.node.service.TopicName;
 import io.walnut.node.service.TopicRouter;
+import io.walnut.node.service.TopicScan;
 import io.walnut.node.simulation.BrokenRule;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Model;
@@ -22,6 +25,7 @@ import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -215,12 +219,12 @@ public final class Reading implements Activity {
         if (Scene.LOGS.stream().allMatch(log -> model.find(log).isPresent())) {
             follower.start(random, own -> {
                 tail(own);
-                tailAtLostNode(Scene.anyLog(own));
+                tailAtLostNode(Scene.anyLog(own), own.nextBoolean());
             });
         }
     }
 
-    private void tailAtLostNode(String name) throws Exception {
+    private void tailAtLostNode(String name, boolean asTopic) throws Exception {
         LogInfo log = follower.describe(name);
         SimulatedNode leader = scene.group.leader().orElseThrow();
         SimulatedNode lost = scene.group.nodes.stream()
@@ -237,6 +241,16 @@ public final class Reading implements Activity {
         follower.say("follows " + name + " at " + lost.id + ", which is then cut off");
         long beganMs = scene.scheduler.millis();
         Reply<?> reply = Reply.callAt(follower, lost, (node, call) -> {
+            if (asTopic) {
+                LogSeries series = node.service()
+                        .topics()
+                        .find(call, ServiceOperation.READ, TopicName.of(name), Consistency.LINEARIZABLE);
+                List<LogOffset> end = List.of(new LogOffset(log, log.endOffset()));
+                try (TopicScan topic = node.service().reads().scan(call, series, end, null, Consistency.LINEARIZABLE)) {
+                    lost.setCutOff(true);
+                    return topic.await(Duration.ofSeconds(10), () -> false);
+                }
+            }
             node.service().reads().tail(call, spec, 0, scan);
             return null;
         });

@@ -9,6 +9,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.Command.CursorMove;
+import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.ProducerState;
@@ -52,6 +53,14 @@ class HeapLimitTest {
         assertThat(limit.isNearlyReached(index.heapUsage())).isTrue();
         assertThat(new HeapLimit(used() * 13 / 10).isNearlyReached(index.heapUsage()))
                 .isFalse();
+    }
+
+    @Test
+    void growingASeriesCostsAsMuchAsItsNewLogs() {
+        long two = HeapLimit.seriesBytes(index, new Command.GrowSeries(1, new LogSeries("s", 9, 1), 3));
+        assertThat(two)
+                .isPositive()
+                .isEqualTo(HeapLimit.seriesBytes(index, new Command.GrowSeries(1, new LogSeries("s", 9, 7), 9)));
     }
 
     @Test

@@ -107,13 +107,14 @@ class IdleProducersTest {
 
     @Test
     void furtherResolvesAndRemovalsDoNotMakeALogAcceptAResolvedBatch() {
+        apply(new Command.OpenProducer(LOG, -4, 0, false)); // does not count towards the limit
         for (int producer = 1; producer <= Producers.MAX; producer++) {
             assertThat(apply(new Command.ResolveProducer(LOG, producer, 1, 0))).isEqualTo(new Result.Opened(1, 0));
         }
         assertThat(apply(new Command.ResolveProducer(LOG, -1, 1, 0))).isInstanceOf(Result.Rejected.class);
         apply(new Command.OpenProducer(LOG, -2, 0, false));
         apply(new Command.OpenProducer(LOG, -2, 0, true));
-        assertThat(producers()).isEqualTo(Producers.MAX);
+        assertThat(producers()).isEqualTo(Producers.MAX + 1);
         assertThat(append(1, 1, 0, 0)).isNotInstanceOf(Appended.class);
 
         assertThat(append(-3, 1, 0, 0)).isInstanceOf(Appended.class);
