@@ -95,6 +95,8 @@
             <id>default-test</id>
             <configuration>
               <excludedGroups>${excludedTestTags},jazzer,lincheck</excludedGroups>
+              <forkCount>${quickTests.forks}</forkCount>
+              <argLine>${surefire.jvm.args} ${quickTests.args}</argLine>
             </configuration>
           </execution>
           <!-- The agents of these two rewrite every class that their JVM loads: none but their own. -->
