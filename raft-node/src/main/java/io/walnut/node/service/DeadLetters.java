@@ -93,7 +93,8 @@ final class DeadLetters implements AutoCloseable {
             // These two mean that a consumer or a trim was quicker.
             if (e.code() != Code.LOCK_LOST && e.code() != Code.OFFSET_TRIMMED) {
                 pausedUntilNanos.put(key, environment.nanoTime() + RETRY_PAUSE.toNanos());
-                if (warnings.tryAcquire()) {
+                // After an outage, the jobs may turn out to be alive.
+                if (e.code() != Code.UNAVAILABLE && e.code() != Code.NOT_LEADER && warnings.tryAcquire()) {
                     LOG.warn(
                             "queue={} log={}: cannot write dead letters to '{}', and keeps their jobs: {}",
                             dead.queue(),
