@@ -5,6 +5,7 @@ import ch.qos.logback.classic.Logger;
 import io.walnut.node.raft.repair.RepairWorld;
 import io.walnut.node.simulation.Simulation;
 import io.walnut.simulation.model.Coverage;
+import io.walnut.simulation.model.KnownFault;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
@@ -25,6 +26,7 @@ public final class Simulate {
     public static void main(String[] args) {
         double minutes = Double.parseDouble(args[0]);
         long first = args.length > 1 ? Long.parseLong(args[1]) : System.currentTimeMillis();
+        KnownFault.checkListed();
         boolean repeats = Long.getLong("walnut.seed") != null;
         String world = System.getProperty("walnut.world", repeats ? "product" : "both");
         double repairMinutes = switch (world) {
@@ -68,6 +70,8 @@ public final class Simulate {
             steps += run.steps().size();
             simulated = simulated.plus(run.simulated());
             if (run.failure() != null && failures.merge(run.rule(), 1, Integer::sum) == 1) {
+                System.out.println("Seed " + (seed - 1) + " of " + world + " breaks the rule \"" + run.rule()
+                        + "\". Its trace follows after shrinking.");
                 Simulation.Run shrunk = simulation.shrink(run);
                 System.out.println("-Dwalnut.world=" + world + " " + shrunk.report());
                 shrunk.failure().printStackTrace(System.out);
