@@ -214,9 +214,14 @@ public final class ModelProducers {
         judgeForgotten(id -> {
             Producer producer = byId.get(id);
             return producer.usedMs + forget.idleMs() <= model.nowMs + model.clocks.slackSince(producer.usedIndex)
-                    && !model.transactions.hasJoined(id, log);
+                    && (!model.transactions.hasJoined(id, log) || isOutdated(id, producer));
         });
         log.mark(Feature.IDLE_PRODUCER);
+    }
+
+    /** Release 0.3.0 keeps only the epoch that has the transaction. A newer epoch begins a new sequence, so it needs no older one. */
+    private boolean isOutdated(long id, Producer producer) {
+        return model.version() < StateVersion.ANY_SEQUENCE && model.transactions.epochOf(id) != producer.epoch;
     }
 
     private void evict() {

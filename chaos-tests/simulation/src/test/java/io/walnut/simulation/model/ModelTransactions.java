@@ -85,6 +85,10 @@ public final class ModelTransactions {
                 && byProducer.get(producerId).logIds.contains(log.id);
     }
 
+    int epochOf(long producerId) {
+        return byProducer.get(producerId).producer.epoch();
+    }
+
     private static Grounds current(Id id, ProducerEpoch producer) {
         boolean known = id != null && id.producer.producerId() == producer.producerId();
         return new Grounds()
