@@ -47,6 +47,7 @@ final class FinalChecks {
             "TierProblems.suspects",
             "PackRewriter.suspects",
             "PackRewriter.due",
+            "PackSweeper.deletable",
             "RetentionScheduler.unstoredHolds",
             // What belongs to no log, or to an internal one.
             "AccessTable",

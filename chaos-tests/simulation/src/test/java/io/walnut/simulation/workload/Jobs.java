@@ -117,7 +117,7 @@ public final class Jobs implements Activity {
         }
     }
 
-    /** The lag that the alerts use has all jobs that are ready, and none that is delayed. */
+    /** The lag that the alerts use has no delayed job, and all that are ready. Archived jobs with a delay may count late. */
     private void checkLag(SimulatedNode at, ModelLog log, QueueInfo queue) {
         long nowMs = scene.scheduler.millis();
         at.running()
@@ -127,7 +127,9 @@ public final class Jobs implements Activity {
                     long due = new Backlogs(state)
                             .dueJobs(state.describe(log.id).orElseThrow(), QUEUE, queue, nowMs)
                             .records();
-                    long ready = model.queues.ready(log, QUEUE, nowMs).size();
+                    long ready = model.queues.ready(log, QUEUE, nowMs).stream()
+                            .filter(record -> queue.settings().delayMs() == 0 || !record.isArchived())
+                            .count();
                     long delayed = log.live()
                             .filter(record -> record.offset >= queue.nextOffset()
                                     && record.offset < log.stableOffset()
