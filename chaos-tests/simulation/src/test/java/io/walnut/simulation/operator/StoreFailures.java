@@ -33,12 +33,6 @@ public final class StoreFailures implements Activity {
         this.writer = new SimulatedClient(scene, "The writer of archived records");
     }
 
-    /** At other times, the store fails for all kinds of requests alike. */
-    @Override
-    public List<Event> events() {
-        return List.of();
-    }
-
     @Override
     public void afterQuietWeek(RandomGenerator random) {
         if (random.nextInt(3) > 0) {

@@ -13,7 +13,10 @@ public interface Activity {
     /** Each seed switches some events off, and multiplies the weights of the others. */
     record Event(int weight, Action action) {}
 
-    List<Event> events();
+    /** An activity that works only in a calm cluster has none. */
+    default List<Event> events() {
+        return List.of();
+    }
 
     /** Undoes the faults of this activity. */
     default void heal() throws Exception {}

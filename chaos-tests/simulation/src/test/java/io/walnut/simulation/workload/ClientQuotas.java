@@ -46,11 +46,6 @@ public final class ClientQuotas implements Activity {
     }
 
     @Override
-    public List<Event> events() {
-        return List.of();
-    }
-
-    @Override
     public void afterQuietWeek(RandomGenerator random) {
         if (applyIn(scene)) {
             greedy.start(random, _ -> {

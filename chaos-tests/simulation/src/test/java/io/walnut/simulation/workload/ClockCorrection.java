@@ -28,12 +28,6 @@ public final class ClockCorrection implements Activity {
         this.writer = new SimulatedClient(scene, "The writer with a watch");
     }
 
-    /** {@link Mishaps} sets the clocks at other times, when the rules about times are weakened. */
-    @Override
-    public List<Event> events() {
-        return List.of();
-    }
-
     @Override
     public void afterQuietWeek(RandomGenerator random) {
         if (random.nextInt(3) > 0) {

@@ -41,12 +41,6 @@ public final class FullDisks implements Activity {
         this.client = new SimulatedClient(scene, "The client of full disks");
     }
 
-    /** {@link Mishaps} fills the disks at other times. */
-    @Override
-    public List<Event> events() {
-        return List.of();
-    }
-
     @Override
     public void afterQuietWeek(RandomGenerator random) {
         client.start(random, _ -> {

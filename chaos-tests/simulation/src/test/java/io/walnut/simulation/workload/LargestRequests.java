@@ -39,11 +39,6 @@ public final class LargestRequests implements Activity {
     }
 
     @Override
-    public List<Event> events() {
-        return List.of();
-    }
-
-    @Override
     public void afterQuietWeek(RandomGenerator random) {
         if (!ClientQuotas.applyIn(scene) && random.nextInt(3) == 0) {
             client.start(random, _ -> {

@@ -59,11 +59,6 @@ public final class Metering implements Activity {
     }
 
     @Override
-    public List<Event> events() {
-        return List.of();
-    }
-
-    @Override
     public void afterQuietWeek(RandomGenerator random) {
         for (SimulatedNode node : scene.group.nodes) {
             long tails = node.running().orElseThrow().metrics().tails.sum();

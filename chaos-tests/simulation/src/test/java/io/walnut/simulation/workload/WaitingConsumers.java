@@ -40,12 +40,6 @@ public final class WaitingConsumers implements Activity {
                 .toList();
     }
 
-    /** The consumers of {@link Jobs} wait during faults. */
-    @Override
-    public List<Event> events() {
-        return List.of();
-    }
-
     @Override
     public void afterQuietWeek(RandomGenerator random) {
         var none = OptionalLong.empty();
