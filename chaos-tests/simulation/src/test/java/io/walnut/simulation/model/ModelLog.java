@@ -114,13 +114,6 @@ public final class ModelLog {
         return records.tailMap(start).values().stream().filter(ModelRecord::isLive);
     }
 
-    /** Returns the stored length of the batches that have live records. */
-    public long liveBytes() {
-        Map<Long, Integer> batches = new TreeMap<>();
-        live().forEach(record -> batches.put(record.batchOffset, record.batchBytes));
-        return batches.values().stream().mapToLong(bytes -> bytes).sum();
-    }
-
     public long stableOffset() {
         return Math.max(start, undecided.isEmpty() ? end : undecided.first());
     }

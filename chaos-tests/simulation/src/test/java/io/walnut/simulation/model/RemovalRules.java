@@ -90,11 +90,18 @@ record RemovalRules(Model model) {
     void requireApplied(ModelLog log, long timeMs) {
         List<ModelRecord> live = log.live().toList();
         long weekMs = Duration.ofDays(7).toMillis();
+        // A pack has only the live part of a batch, so a batch that has lost a record may count for less.
+        Map<Long, Integer> wholeBatches = new HashMap<>();
+        live.forEach(record -> wholeBatches.put(record.batchOffset, record.batchBytes));
+        log.records.values().stream()
+                .filter(record -> !record.isLive())
+                .forEach(record -> wholeBatches.remove(record.batchOffset));
+        long bytes = wholeBatches.values().stream().mapToLong(size -> size).sum();
         check(
-                !exceeds(log.liveBytes(), log.setting(Setting.MAX_BYTES))
+                !exceeds(bytes, log.setting(Setting.MAX_BYTES))
                         || live.getFirst().batchOffset == live.getLast().batchOffset,
                 "retention takes effect",
-                () -> log.name + " has " + log.liveBytes() + " bytes; the settings are " + log.settings);
+                () -> log.name + " has " + bytes + " bytes; the settings are " + log.settings);
         check(
                 log.sealed || log.setting(Setting.IDLE_SEAL_MS) == 0 || log.activeMs > timeMs - weekMs,
                 "an idle log seals itself",

@@ -54,6 +54,7 @@ final class PackDeadlines {
                         .pack(pack.id())
                         .filter(usage -> !usage.hasDeadBytes())
                         .isPresent())
+                .filter(pack -> pack.extents().stream().noneMatch(this::mayBeMerged))
                 .forEach(whole::add);
     }
 
@@ -70,6 +71,12 @@ final class PackDeadlines {
         }
     }
 
+    /** Local records that follow a small extent move it into their pack. */
+    private boolean mayBeMerged(Extent extent) {
+        return scene.model.log(extent.logId()).end
+                > scene.model.archive().extents(extent.logId()).endOffset();
+    }
+
     private long appended() {
         return scene.model.allLogs().stream().mapToLong(log -> log.end).sum();
     }
@@ -78,7 +85,7 @@ final class PackDeadlines {
         pending = false;
         for (String name : scene.group.store.names(Pack.prefix(scene.group.history))) {
             Optional<ArchivedPack> pack = ledger.find(name);
-            if (pack.isEmpty()) {
+            if (pack.isEmpty() || ledger.wasAskedToDelete(name)) {
                 long foundMs = strayMs.merge(name, scene.scheduler.millis(), Math::min); // or its commit is under way
                 due(foundMs, 1, 2, "a pack that was left behind goes in time", name);
                 continue;

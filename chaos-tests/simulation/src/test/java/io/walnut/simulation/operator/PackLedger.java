@@ -19,6 +19,7 @@ import io.walnut.wal.logs.command.Command;
 import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
@@ -42,6 +43,7 @@ public final class PackLedger {
     private final Map<Long, Long> shortestLocalMs = new HashMap<>();
 
     private final Map<PackId, Long> delayBeganMs = new HashMap<>();
+    private final Set<String> deletionsAsked = new HashSet<>();
     private Set<PackId> needed;
     private long sweptMs;
 
@@ -62,6 +64,7 @@ public final class PackLedger {
         scene.group.afterCommit.add(this::committed);
         store.onDelete = name -> {
             try {
+                deletionsAsked.add(name);
                 judgeDeletion(name);
             } catch (BrokenRule e) {
                 scene.scheduler.fail(e);
@@ -75,6 +78,11 @@ public final class PackLedger {
 
     Optional<ArchivedPack> find(String name) {
         return PackId.parse(name.substring(name.lastIndexOf('/') + 1)).map(packs::get);
+    }
+
+    /** The object is still there if the request went to an empty mount point. */
+    boolean wasAskedToDelete(String name) {
+        return deletionsAsked.contains(name);
     }
 
     /** Empty while a log needs the pack. */
