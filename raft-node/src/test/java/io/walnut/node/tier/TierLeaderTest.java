@@ -272,6 +272,45 @@ class TierLeaderTest {
         sim.assertSettled();
     }
 
+    @ParameterizedTest
+    @CsvSource({"0", "1", "2"})
+    void scrubReachesEveryPack(int damaged) throws IOException {
+        for (String name : List.of("c", "d", "e", "f")) {
+            sim.append(5, sim.create(name));
+            leader.archiveAll();
+        }
+        Pack pack = archive.neededPacks().get(damaged);
+        sim.objects.computeIfPresent(pack.name(), (_, bytes) -> SteppedStore.flipped(bytes));
+        var scrubber = new PackScrubber(
+                leader::extents, leader.packs, leader.problems, TierSimulation.SMALL, Optional.empty());
+
+        for (int second = 0; second < 10; second++) {
+            scrubber.step(second * 1_000L, true);
+        }
+
+        assertThat(leader.problems.damagedPacks()).containsExactly(pack);
+    }
+
+    @Test
+    void aLeaderThatResignsLeavesItsAlarmsToTheNext() {
+        leader.problems.foreignMark("mark");
+        leader.problems.foreignPack("pack");
+
+        leader.work.resign();
+
+        assertThat(leader.problems.sharing()).isEmpty();
+    }
+
+    @Test
+    void aSearchForTheHighestRecordTimeOfAnExtentStopsThere() {
+        sim.append(5, a);
+        leader.archiveAll();
+        long highestMs = sim.index.highestRecordTime(a, 10).orElseThrow();
+
+        assertThat(sim.index.skipToRecordTime(a, 0, 10, highestMs)).contains(0L);
+        assertThat(sim.index.skipToRecordTime(a, 0, 10, highestMs + 1)).contains(10L);
+    }
+
     @Test
     void trimPastADamagedBlockLetsTheRestMoveToANewPack() throws IOException {
         sim.append(20, a);

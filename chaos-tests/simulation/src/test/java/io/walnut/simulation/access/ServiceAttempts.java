@@ -141,6 +141,12 @@ record ServiceAttempts(Scene scene) {
                                         .and(rights.on(Effect.READ, conditional.log())),
                                 (service, call) -> service.router().append(call, conditional)),
                         change(
+                                "appends to " + log + " in a call of its own if a key is absent",
+                                rights -> appends.apply(rights).and(rights.on(Effect.READ, log)),
+                                (service, call) -> service.appends()
+                                        .append(call, batch(log, key).withKeys(conditional.keys()))
+                                        .get()),
+                        change(
                                 "appends to " + log + " and " + other,
                                 rights -> appends.apply(rights).and(rights.on(Effect.APPEND, other)),
                                 (service, call) ->

@@ -3,13 +3,17 @@ package io.walnut.simulation.workload;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.Consistency;
+import io.walnut.node.service.JobOperations;
 import io.walnut.node.service.NewBatch;
+import io.walnut.node.service.OffsetSpec;
+import io.walnut.node.service.QueueOperations;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
 
@@ -53,7 +57,8 @@ public final class ClientQuotas implements Activity {
                         .log();
                 append();
                 read(log);
-                describe();
+                repeat("calls", (node, call) -> node.service().logs().find(call, LOG, Consistency.LOCAL));
+                take();
                 greedy.environment.sleep(Duration.ofSeconds(1));
                 greedy.call((node, call) -> {
                     node.service().logs().delete(call, LOG, log.id(), false);
@@ -101,17 +106,25 @@ public final class ClientQuotas implements Activity {
         checkRate("read bytes", 11L * RECORD_BYTES, BYTES_PER_SECOND, beganMs);
     }
 
-    private void describe() throws Exception {
-        greedy.say("calls as fast as it can");
+    private void take() throws Exception {
+        var none = OptionalLong.empty();
+        var defaults = new QueueOperations.Changes(none, none, none, none, Optional.empty());
+        greedy.call((node, call) -> node.service().queues().configure(call, LOG, "q", defaults, OffsetSpec.END));
+        var demand = new JobOperations.Demand(1, JobOperations.MAX_BYTES, 1000, 0);
+        repeat("takes", (node, call) -> node.service().jobs().take(call, LOG, "q", demand));
+    }
+
+    private void repeat(String what, SimulatedClient.Request<?> request) throws Exception {
+        greedy.say(what + " as fast as it can");
         int calls = 2 * REQUESTS_PER_SECOND;
         long beganMs = scene.scheduler.millis();
         greedy.call((node, call) -> {
             for (int i = 0; i < calls; i++) {
-                node.service().logs().find(call, LOG, Consistency.LOCAL);
+                request.send(node, call);
             }
             return null;
         });
-        checkRate("calls", calls - 1, REQUESTS_PER_SECOND, beganMs);
+        checkRate(what, calls - 1, REQUESTS_PER_SECOND, beganMs);
     }
 
     private NewBatch batch(SimulatedClient client, int bytes) {

@@ -171,6 +171,15 @@ class GroupLeaderTest {
     }
 
     @Test
+    void theStateNotesWhichRequestHasCreatedALog() {
+        leader.submit(new Command.Upgrade(StateVersion.SETTINGS)).join();
+
+        LogInfo log = leader.create("log", Map.of(), false, 7).join().log();
+
+        assertThat(replica.creationRequest(log.id())).hasValue(7);
+    }
+
+    @Test
     void anExistingLogIsFoundByCreateWhileTheDisksAreFull() {
         LogInfo log = threeRecords();
         leader.freeSpace().groupFull("the disks are full");

@@ -111,6 +111,18 @@ class ArchivePagesTest {
     }
 
     @Test
+    void aSearchReportsAnUnreadablePage() throws Exception {
+        archive(100, 1, 2);
+        settleAndCompare();
+        paged.wal.clear();
+        var search = new ExtentSearch(List.of(new PackId(1, 1), new PackId(1, packs)));
+
+        assertThat(search.step(paged.reader())).isTrue();
+
+        assertThat(search.failure()).isPresent();
+    }
+
+    @Test
     void retentionCutsAtTheSameExtent() throws Exception {
         archive(100, 1, 2);
         settleAndCompare();

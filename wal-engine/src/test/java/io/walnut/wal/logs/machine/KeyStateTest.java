@@ -218,4 +218,18 @@ class KeyStateTest {
         nowMs++;
         assertThat(append(once(1))).isEqualTo(new Appended(0, 2, 5000, true));
     }
+
+    @Test
+    void keysFromBeforeARewindAreStoredForTheirWholeWindow() {
+        for (int id = 0; id < IdempotencyKeys.MIN_TO_STORE; id++) {
+            append(once(id));
+        }
+        apply(new Command.Append(nowMs + 100 * WINDOW_MS, List.of(plain(2, 1))));
+        apply(new Command.Rewind(++nowMs));
+
+        append(plain(index.idempotencyLog().orElseThrow().id(), 1));
+
+        long id = index.idempotencyLog().orElseThrow().id();
+        assertThat(index.settings(id).maxAgeMs()).isBetween(WINDOW_MS, 2 * WINDOW_MS);
+    }
 }

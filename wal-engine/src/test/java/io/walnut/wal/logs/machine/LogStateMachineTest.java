@@ -467,6 +467,10 @@ class LogStateMachineTest {
             assertThat(refused.rejection().expected()).isEqualTo(3);
         }
         assertThat(reason(apply(new Command.Fence("a", Command.ANY_LOG, 2)))).isEqualTo(Reason.FENCED);
+        assertThat(((NotAppended) append(5000, item(a, 1, 0, 0, 0)).getFirst())
+                        .rejection()
+                        .message())
+                .endsWith("an append without an epoch is refused");
     }
 
     private static LogStateMachine load(String hex) throws Exception {
