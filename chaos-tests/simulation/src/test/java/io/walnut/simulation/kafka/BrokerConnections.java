@@ -77,6 +77,11 @@ final class BrokerConnections {
     void awaitLateRequests(RandomGenerator random) throws InterruptedException {
         scene.scheduler.after(0, () -> network.deliverLateRequests(random, client::equals));
         client.environment.sleep(Duration.ofMillis(20));
+        if (!scene.calm && random.nextInt(3) == 0) { // the next leader has not seen their connections
+            SimulatedNode next = Scene.pick(random, scene.group.nodes);
+            scene.scheduler.after(0, () -> scene.group.elect(next));
+            client.environment.sleep(Duration.ofMillis(200));
+        }
     }
 
     /** Repeats a request until its answer is final. Giving up looks like a retriable error. */
