@@ -35,6 +35,9 @@ final class BrokerConnections {
     /** Whether Produce has connections of its own, as in librdkafka. May change only together with the producer's epoch. */
     boolean separatesRecords;
 
+    /** Whether the network holds back or loses its next request, whatever its rate of losses. */
+    boolean losesNext;
+
     /** A fault of the network often hits the retry, too. */
     private boolean troubled;
 
@@ -113,7 +116,8 @@ final class BrokerConnections {
         for (AbstractRequest request : requests) {
             if (!connection.broken) {
                 double lossRate = network.lossRate(request);
-                troubled = lossRate > 0 && random.nextDouble() < (troubled ? 0.5 : lossRate);
+                troubled = losesNext || (lossRate > 0 && random.nextDouble() < (troubled ? 0.5 : lossRate));
+                losesNext = false;
                 connection.broken = troubled;
                 if (troubled && random.nextInt(4) > 0) {
                     connection.stall();

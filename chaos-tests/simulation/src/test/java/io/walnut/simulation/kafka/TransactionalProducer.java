@@ -89,6 +89,7 @@ final class TransactionalProducer {
             brokers.awaitLateRequests(random);
         }
         sender.impatient = brokers.separatesRecords && !brokers.scene.calm && random.nextBoolean();
+        brokers.losesNext = sender.impatient && !sender.hasAborted;
         Errors error = sender.send(random, log, record -> watch(own, record));
         if (error != Errors.NONE) {
             own.failed = !(sender.impatient && error == Errors.REQUEST_TIMED_OUT);
