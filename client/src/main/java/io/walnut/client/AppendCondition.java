@@ -6,6 +6,7 @@ import io.walnut.protocol.v1.EncodedBatch;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Objects;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,13 +21,15 @@ import org.jspecify.annotations.Nullable;
  * @param idempotencyKey a key that the log must not have seen within its window, or null
  * @param key a key whose newest record must be at {@code keyOffset}, or null
  * @param keyOffset an offset, or -1 if the key must be absent
+ * @param keyLog the partition of a topic in which the key must be at that offset, or null
  */
 public record AppendCondition(
         long endOffset,
         long writerEpoch,
         @Nullable String idempotencyKey,
         @Nullable ByteBuffer key,
-        long keyOffset) {
+        long keyOffset,
+        @Nullable String keyLog) {
     private static final long ABSENT = -1;
     static final long ANYWHERE = -1;
     static final AppendCondition NONE = new AppendCondition(ANYWHERE, 0);
@@ -45,6 +48,16 @@ public record AppendCondition(
                     "the idempotency key has an unpaired surrogate; expected valid Unicode text");
         }
         key = key == null ? null : ByteString.copyFrom(key.duplicate()).asReadOnlyByteBuffer();
+    }
+
+    /** Creates a condition whose key may be in any partition. */
+    public AppendCondition(
+            long endOffset,
+            long writerEpoch,
+            @Nullable String idempotencyKey,
+            @Nullable ByteBuffer key,
+            long keyOffset) {
+        this(endOffset, writerEpoch, idempotencyKey, key, keyOffset, null);
     }
 
     /** Creates a condition without keys. */
@@ -70,12 +83,13 @@ public record AppendCondition(
 
     /** Returns the same condition with an idempotency key. A repeat is recognised before the rest of the condition is checked. */
     public AppendCondition withIdempotencyKey(String newKey) {
-        return new AppendCondition(endOffset, writerEpoch, Objects.requireNonNull(newKey, "key"), key, keyOffset);
+        return new AppendCondition(
+                endOffset, writerEpoch, Objects.requireNonNull(newKey, "key"), key, keyOffset, keyLog);
     }
 
     /**
      * The newest record of a key must be at this offset, as {@link Walnut#get(String, byte[])} returned it. Otherwise the append fails
-     * with {@link WalnutException.KeyMismatch}. The log must be compacted by key.
+     * with {@link WalnutException.KeyMismatch}. The log must be compacted by key. For a topic, prefer {@link #keyUnchanged}.
      */
     public static AppendCondition keyAt(byte[] key, long offset) {
         if (offset < 0) {
@@ -87,6 +101,16 @@ public record AppendCondition(
     /** Like {@link #keyAt}, but the key must have no record, or its newest record must delete it or have expired. */
     public static AppendCondition keyAbsent(byte[] key) {
         return new AppendCondition(ANYWHERE, 0, null, ByteBuffer.wrap(key), ABSENT);
+    }
+
+    /**
+     * A key of a topic must still have the record that {@link PartitionedLog#get(byte[])} has returned, or still be absent. Unlike an offset
+     * alone, this also tells the partitions apart.
+     */
+    public static AppendCondition keyUnchanged(byte[] key, Optional<TopicRecord> seen) {
+        return seen.map(found -> new AppendCondition(
+                        ANYWHERE, 0, null, ByteBuffer.wrap(key), found.record().offset(), found.log()))
+                .orElseGet(() -> keyAbsent(key));
     }
 
     boolean hasKeys() {
@@ -114,7 +138,7 @@ public record AppendCondition(
 
     /** Returns the same condition with this writer epoch. */
     public AppendCondition withWriterEpoch(long epoch) {
-        return new AppendCondition(endOffset, epoch, idempotencyKey, key, keyOffset);
+        return new AppendCondition(endOffset, epoch, idempotencyKey, key, keyOffset, keyLog);
     }
 
     /** Returns the condition of the batch that directly follows so many records. */
@@ -134,7 +158,7 @@ public record AppendCondition(
         if (key != null) {
             request.getKeyConditionBuilder().setKey(ByteString.copyFrom(key.duplicate()));
             if (keyOffset != ABSENT) {
-                request.getKeyConditionBuilder().setOffset(keyOffset);
+                request.getKeyConditionBuilder().setOffset(keyOffset).setLog(Objects.requireNonNullElse(keyLog, ""));
             }
         }
         return endOffset == ANYWHERE ? request : request.setExpectedOffset(endOffset);

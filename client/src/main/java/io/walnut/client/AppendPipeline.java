@@ -4,6 +4,7 @@ import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.ErrorDetail;
 import io.walnut.protocol.v1.ProducerStamp;
+import io.walnut.protocol.v1.TopicPart;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
@@ -365,11 +366,11 @@ final class AppendPipeline implements AppendCall.Listener {
             stream = open;
         }
         for (PendingBatch batch = pending.nextToSend(); batch != null; batch = pending.nextToSend()) {
-            open.send(batch.condition
+            var request = batch.condition
                     .request(log, batch.batch)
                     .setProducer(pending.stamp(batch))
-                    .setTraceparent(batch.traceparent)
-                    .build());
+                    .setTraceparent(batch.traceparent);
+            open.send((batch.throughTopic ? request.setTopicPart(TopicPart.getDefaultInstance()) : request).build());
         }
     }
 

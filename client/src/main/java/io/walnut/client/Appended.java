@@ -52,6 +52,10 @@ public record Appended(
         return nextOffset - firstOffset;
     }
 
+    Appended withoutLast(int records) {
+        return new Appended(firstOffset, nextOffset - records, timestamp, duplicate, durability, token);
+    }
+
     /** Returns the acknowledgement of one of the records, counted from 0. */
     Appended ofRecord(int index) {
         return new Appended(firstOffset + index, firstOffset + index + 1, timestamp, duplicate, durability, token);

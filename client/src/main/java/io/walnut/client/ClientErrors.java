@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Creates every {@link WalnutException}, from the errors of nodes, of the transport, and of the client itself. */
 final class ClientErrors {
+    private static final String TOPIC_ADVICE =
+            ". In Java, walnut.partitioned(name) has appendAsync, read, tail, describe, offsets, trim and cursors for a whole topic";
+
     /** The trailer in which a node describes an error. */
     static final Metadata.Key<ErrorDetail> TRAILER =
             Metadata.Key.of("walnut-error-bin", ProtoUtils.metadataMarshaller(ErrorDetail.getDefaultInstance()));
@@ -88,7 +91,7 @@ final class ClientErrors {
         }
         return build(
                 detail.getCode(),
-                detail.getMessage(),
+                detail.getMessage() + (detail.getPartitions() > 0 ? TOPIC_ADVICE : ""),
                 row.retryable(),
                 row.mayHaveBeenApplied() || detail.getMayHaveBeenApplied(),
                 detail,

@@ -154,15 +154,18 @@ public final class JobQueue {
             send(request);
             return List.of();
         }
-        return walnut.atomicAppends.append(
+        return walnut.topics.appendAll(
+                results,
                 AtomicAppends.request(results),
-                (stamped, end) -> caller.call(
-                                QueueServiceGrpc.getSettleJobsMethod(),
-                                request.toBuilder()
-                                        .addAllResults(stamped.getAppendsList())
-                                        .build(),
-                                end)
-                        .getResultsList());
+                routed -> walnut.atomicAppends.append(
+                        routed,
+                        (stamped, end) -> caller.call(
+                                        QueueServiceGrpc.getSettleJobsMethod(),
+                                        request.toBuilder()
+                                                .addAllResults(stamped.getAppendsList())
+                                                .build(),
+                                        end)
+                                .getResultsList()));
     }
 
     /**

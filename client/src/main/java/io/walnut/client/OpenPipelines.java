@@ -45,7 +45,13 @@ final class OpenPipelines {
 
     /** Appends a batch that succeeds or fails by itself. Blocks while there is too much in flight for the log. */
     PendingBatch append(String log, EncodedBatch records, AppendCondition condition) {
+        return append(log, records, condition, false);
+    }
+
+    /** Like the other form. With {@code throughTopic}, the writer epoch applies to all partitions. */
+    PendingBatch append(String log, EncodedBatch records, AppendCondition condition, boolean throughTopic) {
         PendingBatch batch = new PendingBatch(records, condition, cluster.newDeadline());
+        batch.throughTopic = throughTopic;
         batch.resolver = AppendAttempts.resolver(cluster, log, batch.left);
         batch.trace(cluster.tracer(), log, false);
         try {

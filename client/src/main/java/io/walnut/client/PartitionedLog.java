@@ -1,31 +1,21 @@
 package io.walnut.client;
 
+import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.CreatePartitionsRequest;
 import io.walnut.protocol.v1.CreatePartitionsResponse;
 import io.walnut.protocol.v1.DeletePartitionsRequest;
 import io.walnut.protocol.v1.DeletePartitionsResponse;
-import io.walnut.protocol.v1.DescribeLogRequest;
-import io.walnut.protocol.v1.DescribeLogResponse;
 import io.walnut.protocol.v1.LogServiceGrpc;
-import io.walnut.protocol.v1.ReadConsistency;
 import io.walnut.protocol.v1.WebHookRules;
-import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Deque;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.UnaryOperator;
-import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A topic: the logs {@code NAME/0}, {@code NAME/1} and so on, over which records are spread by key. Kafka's Java producer puts each key into
@@ -42,26 +32,18 @@ import org.jspecify.annotations.Nullable;
  * and throws {@link WalnutException.LogNotFound} if there is no partition. Thread-safe, and holds no resources.
  */
 public final class PartitionedLog {
-    private static final Duration CACHE_TIME = Duration.ofSeconds(30);
-
-    /** The leader looks for the key of a delete in every partition. */
-    private static final int LOOKUPS_PER_CALL = 2_000;
-
-    private record Cached(List<String> logs, boolean compacted, Deadline expires) {}
-
     private final Walnut walnut;
     private final String name;
     private final RetryingCaller caller;
     private final TopicCalls calls;
-    private final AtomicInteger turn;
-    private volatile @Nullable Cached cached;
+    final TopicRouting routing;
 
     PartitionedLog(Walnut walnut, String name) {
         this.walnut = walnut;
         this.name = LogNames.check(name);
         this.caller = new RetryingCaller(walnut.cluster);
         this.calls = new TopicCalls(walnut.cluster, name, true);
-        this.turn = new AtomicInteger(walnut.cluster.clock().random().nextInt());
+        this.routing = new TopicRouting(walnut.cluster, name, calls);
     }
 
     /** Returns the number of a key's partition, from 0 to {@code partitions - 1}. */
@@ -98,7 +80,7 @@ public final class PartitionedLog {
                         .setRequestId(AdminCalls.newRequestId())
                         .setSettings(settings.protocol())
                         .build());
-        cached = null;
+        routing.forget();
     }
 
     /**
@@ -134,41 +116,17 @@ public final class PartitionedLog {
                 failure -> failure instanceof WalnutException.LogNotFound
                         ? DeletePartitionsResponse.getDefaultInstance()
                         : null);
-        cached = null;
+        routing.forget();
     }
 
     /** Returns the names of the partitions, in the order of their numbers. */
     public List<String> logs() {
-        return known().logs();
-    }
-
-    private Cached known() {
-        Cached known = cached;
-        return known == null || known.expires().passed() ? load() : known;
+        return routing.logs();
     }
 
     /** Like {@link #logs}, but always asks the cluster. */
     List<String> refresh() {
-        return load().logs();
-    }
-
-    private Cached load() {
-        DescribeLogResponse answer = caller.call(
-                LogServiceGrpc.getDescribeLogMethod(),
-                DescribeLogRequest.newBuilder()
-                        .setName(name)
-                        .setCountPartitions(true)
-                        .setConsistency(ReadConsistency.READ_CONSISTENCY_LINEARIZABLE)
-                        .build());
-        List<String> logs = answer.getPartitions() == 0
-                ? List.of(name)
-                : IntStream.range(0, answer.getPartitions())
-                        .mapToObj(number -> name + "/" + number)
-                        .toList();
-        Cached loaded =
-                new Cached(logs, answer.getCompactedPartitions(), Deadline.in(CACHE_TIME, walnut.cluster.clock()));
-        cached = loaded;
-        return loaded;
+        return routing.refresh(Duration.ZERO, 0);
     }
 
     /** Returns the partition of a key, for reads and for appends with conditions. */
@@ -183,43 +141,71 @@ public final class PartitionedLog {
     }
 
     /**
-     * Appends records that belong to one partition, if a condition holds. A repeated idempotency key is also recognised after the topic
-     * has grown. A condition on a key applies to the record that {@link #get} returns.
+     * Appends records that belong to one partition, if a condition holds. An idempotency key, a condition on a key and a writer epoch apply
+     * to the whole topic.
      *
-     * @throws WalnutException.InvalidRequest if the keys select several partitions; use {@link #split} for those
+     * @throws WalnutException.InvalidRequest if the keys select several partitions; use {@link #appendAll} for those
      */
     public Appended append(AppendCondition condition, Record... records) {
-        List<List<String>> routes = route(condition, List.of(records));
-        long own = routes.stream().map(logs -> logs.get(0)).distinct().count();
-        if (own != 1) {
-            throw ClientErrors.invalid(
-                    "the records belong to " + own + " partitions of topic '" + name
-                            + "'; expected one. Append them one by one, or pass the result of PartitionedLog.split to appendAll");
-        }
-        List<LogAppend> appends = group(condition, List.of(records), routes);
-        if (appends.size() > 1 && !condition.equals(AppendCondition.NONE)) {
-            return walnut.appendAll(appends).get(0);
-        }
-        appendCopies(appends);
-        return walnut.appendToLog(appends.get(0).log(), condition, records);
+        return TopicAppends.rerouting(() -> {
+            List<TopicRouting.Part> parts = routing.split(condition, List.of(records), true);
+            long own = parts.stream().filter(TopicRouting.Part::hasOwnRecords).count();
+            if (own != 1) {
+                throw ClientErrors.invalid("the records belong to " + own + " partitions of topic '" + name
+                        + "'; expected one. Append them one by one, or with appendAll");
+            }
+            TopicRouting.Part first = parts.get(0);
+            return parts.size() > 1 || condition.hasKeys()
+                    ? send(parts).get(0)
+                    : walnut.appendToLog(first.append().log(), condition, first.scope() != null, records);
+        });
     }
 
-    /** Appends a record without waiting for the result. A delete in a compacted topic blocks while the leader looks for its key. */
-    public CompletableFuture<Appended> appendAsync(Record record) {
-        List<LogAppend> appends = split(List.of(record));
-        appendCopies(appends);
-        return walnut.appendAsync(appends.get(0).log(), record);
+    /** Appends records to their partitions, all or none, like {@link #append(AppendCondition, Record...)}. Returns the offsets by partition. */
+    public Map<String, Appended> appendAll(AppendCondition condition, List<Record> records) {
+        return TopicAppends.rerouting(() -> {
+            List<TopicRouting.Part> parts = routing.split(condition, records, true);
+            List<Appended> answers = send(parts);
+            Map<String, Appended> byLog = new LinkedHashMap<>();
+            for (int i = 0; i < parts.size(); i++) {
+                TopicRouting.Part part = parts.get(i);
+                if (part.hasOwnRecords()) {
+                    byLog.put(
+                            part.append().log(), answers.get(i).withoutLast(part.scope() == null ? 0 : part.copies()));
+                }
+            }
+            return Collections.unmodifiableMap(byLog);
+        });
     }
 
-    /** The copies of a delete go first, because they would hide a newer value of the key. */
-    private void appendCopies(List<LogAppend> appends) {
-        if (appends.size() > 1) {
-            List<Appended> unused = walnut.appendAll(appends.subList(1, appends.size()));
-        }
+    private List<Appended> send(List<TopicRouting.Part> parts) {
+        routing.awaitInFlight(); // an atomic append takes another way, and could overtake them
+        var request = AppendAllRequest.newBuilder();
+        parts.forEach(part -> request.addAppends(part.request()));
+        return walnut.atomicAppends.append(request.build());
     }
 
     /**
-     * Groups records by partition, for {@link Walnut#appendAll} or as the results of a {@link Worker}. Records keep their order, and those
+     * Appends a record without waiting for the result. The records of a key keep the order of the calls. A delete in a compacted topic blocks
+     * while the leader looks for its key, and until it is stored if another partition has a value of that key.
+     */
+    public CompletableFuture<Appended> appendAsync(Record record) {
+        List<TopicRouting.Part> parts = routing.split(AppendCondition.NONE, List.of(record), true);
+        if (parts.size() > 1) {
+            try {
+                return CompletableFuture.completedFuture(send(parts).get(0));
+            } catch (WalnutException e) {
+                return CompletableFuture.failedFuture(e);
+            }
+        }
+        String log = parts.get(0).append().log();
+        PendingBatch batch = walnut.pipelines.append(log, BatchEncoder.encode(record), AppendCondition.NONE);
+        routing.noteInFlight(log, batch);
+        return batch.future;
+    }
+
+    /**
+     * Groups records by partition. Records keep their order, and those
      * without a key stay together. In a compacted topic, a delete also goes to each other partition that has a value of its key.
      */
     public List<LogAppend> split(List<Record> records) {
@@ -228,81 +214,15 @@ public final class PartitionedLog {
 
     /**
      * Like {@link #split(List)}, with a condition. Each partition gets the idempotency key and the writer epoch, and the partition of the
-     * condition's key gets the condition on that key.
+     * condition's key gets the condition on that key. They then apply to each partition alone. To make them apply to the whole topic,
+     * use {@link #appendAll}, or give its name to {@link Walnut#appendAll}.
      *
      * @throws WalnutException.InvalidRequest if the condition has an end offset, and the records go to several partitions
      */
     public List<LogAppend> split(AppendCondition condition, List<Record> records) {
-        return group(condition, records, route(condition, records));
-    }
-
-    /** Returns the logs of each record, its own one first. Asks the leader only where that depends on earlier records. */
-    private List<List<String>> route(AppendCondition condition, List<Record> records) {
-        Cached known = known();
-        if (condition.endOffset() != AppendCondition.ANYWHERE
-                && known.logs().size() > 1
-                && records.stream().anyMatch(record -> record.key().isEmpty())) {
-            throw ClientErrors.invalid(
-                    "an expected offset applies to one log, but a record without a key can go to any partition; name a partition such as '"
-                            + name + "/0'");
-        }
-        if (condition.hasKeys() && !records.isEmpty()) {
-            return calls.route(condition, records);
-        }
-        int withoutKey = turn.getAndIncrement();
-        List<Record> deletes = known.compacted() && known.logs().size() > 1
-                ? records.stream().filter(Record::isDelete).toList()
-                : List.of();
-        Deque<List<String>> holders = new ArrayDeque<>();
-        int perCall = Math.max(1, LOOKUPS_PER_CALL / known.logs().size());
-        for (int done = 0; done < deletes.size(); done += perCall) {
-            holders.addAll(
-                    calls.route(AppendCondition.NONE, deletes.subList(done, Math.min(deletes.size(), done + perCall))));
-        }
-        List<List<String>> routes = new ArrayList<>();
-        for (Record record : records) {
-            // The own partition follows the cached count even for a delete, so that it stays in order with the other
-            // records of its key.
-            Set<String> logs = new LinkedHashSet<>(List.of(logOf(record, known.logs(), withoutKey)));
-            logs.addAll(record.isDelete() && !deletes.isEmpty() ? holders.remove() : List.of());
-            routes.add(List.copyOf(logs));
-        }
-        return routes;
-    }
-
-    private List<LogAppend> group(AppendCondition condition, List<Record> records, List<List<String>> routes) {
-        Map<String, List<Record>> byLog = new LinkedHashMap<>();
-        String conditional = routes.isEmpty() ? name : routes.get(0).get(0);
-        for (int i = 0; i < records.size(); i++) {
-            Record record = records.get(i);
-            routes.get(i)
-                    .forEach(log -> byLog.computeIfAbsent(log, unused -> new ArrayList<>())
-                            .add(record));
-            if (record.key()
-                    .map(ByteBuffer::wrap)
-                    .filter(key -> key.equals(condition.key()))
-                    .isPresent()) {
-                conditional = routes.get(i).get(0);
-            }
-        }
-        if (condition.endOffset() != AppendCondition.ANYWHERE && byLog.size() > 1) {
-            throw ClientErrors.invalid(
-                    "an expected offset applies to one log, but the records belong to " + byLog.size()
-                            + " partitions; append one key at a time, or name a partition such as '" + name + "/0'");
-        }
-        var withoutKey = new AppendCondition(
-                AppendCondition.ANYWHERE, condition.writerEpoch(), condition.idempotencyKey(), null, -1);
-        List<LogAppend> appends = new ArrayList<>();
-        for (var log : byLog.entrySet()) {
-            appends.add(new LogAppend(
-                    log.getKey(), log.getKey().equals(conditional) ? condition : withoutKey, log.getValue()));
-        }
-        return appends;
-    }
-
-    private static String logOf(Record record, List<String> logs, int withoutKey) {
-        return logs.get(
-                record.key().map(key -> partitionOf(key, logs.size())).orElse(Math.floorMod(withoutKey, logs.size())));
+        return routing.split(condition, records, false).stream()
+                .map(TopicRouting.Part::append)
+                .toList();
     }
 
     /**
@@ -369,13 +289,34 @@ public final class PartitionedLog {
         return Collections.unmodifiableMap(offsets);
     }
 
-    /** Sets a cursor in up to 4,096 partitions at once. */
+    /** Sets a cursor in up to 4,096 partitions at once. If those are all, a partition that is added later gets it at offset 0. */
     public void commitCursor(String cursor, Map<String, Long> offsets) {
-        List<Appended> unused = walnut.appendAll(
-                List.of(),
-                offsets.entrySet().stream()
-                        .map(each -> CursorMove.of(each.getKey(), cursor, -1, each.getValue()))
-                        .toArray(CursorMove[]::new));
+        CursorMove[] moves = offsets.entrySet().stream()
+                .sorted(Map.Entry.comparingByKey(
+                        Comparator.comparingInt(String::length).thenComparing(Comparator.naturalOrder())))
+                .map(each -> CursorMove.of(each.getKey(), cursor, -1, each.getValue()))
+                .toArray(CursorMove[]::new);
+        List<Appended> unused = walnut.atomicAppends.append(AtomicAppends.request(List.of(), moves).toBuilder()
+                .setTopic(name)
+                .build());
+    }
+
+    /** Removes a cursor from all partitions. Has no effect if there is none. */
+    public void removeCursor(String cursor) {
+        calls.removeCursor(cursor);
+    }
+
+    /** Makes all partitions, including later ones, refuse appends with a lower writer epoch or none. See {@link Walnut#fence}. */
+    public void fence(long writerEpoch) {
+        calls.fence(writerEpoch);
+    }
+
+    /**
+     * Says whether the logs {@code NAME/0}, {@code NAME/1} and so on are a topic. Logs that were created one by one are not: they can have
+     * gaps and be deleted one by one, and a new one does not get the settings and the writer epoch of the others.
+     */
+    public void declare(boolean isTopic) {
+        calls.declare(isTopic);
     }
 
     /** Returns the totals, the settings and the consumers of the topic. */
@@ -386,7 +327,7 @@ public final class PartitionedLog {
     /** Changes the settings of all partitions at once, like {@link Walnut#alter}. */
     public void alter(LogSettings settings) {
         calls.alter(settings, WebHookRules.getDefaultInstance());
-        cached = null;
+        routing.forget();
     }
 
     /**
@@ -399,7 +340,7 @@ public final class PartitionedLog {
     public void grow(int partitions) {
         checkCount(partitions);
         calls.grow(partitions);
-        cached = null;
+        routing.forget();
     }
 
     /**

@@ -16,6 +16,10 @@ final class PendingBatch {
 
     final EncodedBatch batch;
     final AppendCondition condition;
+
+    /** Whether it is appended through the name of a topic. Set before the batch is submitted. */
+    boolean throughTopic;
+
     final Deadline deadline;
     final CompletableFuture<Appended> future = new CompletableFuture<>();
 

@@ -175,8 +175,7 @@ public final class QueueConsumer implements AutoCloseable {
         this.handler = settings.handler;
         this.gracePeriod = settings.gracePeriod;
         this.slots = new JobSlots(settings.concurrency);
-        this.context =
-                new RunningJob.Context(queue, new JobResults(queue), slots, settings.timeLimit, settings.cleanupTime);
+        this.context = new RunningJob.Context(queue, slots, settings.timeLimit, settings.cleanupTime);
     }
 
     private void startThreads(List<Job> first) {

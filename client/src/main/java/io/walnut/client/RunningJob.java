@@ -37,7 +37,7 @@ final class RunningJob {
     private static final long SLOW_EXTENSION_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     /** What the jobs of one consumer share. */
-    record Context(JobQueue queue, JobResults results, JobSlots slots, Duration timeLimit, Duration cleanupTime) {}
+    record Context(JobQueue queue, JobSlots slots, Duration timeLimit, Duration cleanupTime) {}
 
     private enum Phase {
         TAKEN,
@@ -146,7 +146,7 @@ final class RunningJob {
         Deadline end = Deadline.in(LONGEST_SETTLEMENT, ClientClock.SYSTEM);
         for (boolean warned = false; ; warned = true) {
             try {
-                context.results().acknowledge(job, results);
+                List<Appended> unused = context.queue().ack(List.of(job.receipt()), WorkerResults.join(results, 1));
                 return null;
             } catch (WalnutException e) {
                 if (e instanceof WalnutException.LockLost

@@ -3,18 +3,26 @@ package io.walnut.client;
 import io.walnut.protocol.v1.AlterTopicRequest;
 import io.walnut.protocol.v1.AlterTopicResponse;
 import io.walnut.protocol.v1.AppendRequest;
+import io.walnut.protocol.v1.CommitCursorRequest;
+import io.walnut.protocol.v1.CommitCursorResponse;
+import io.walnut.protocol.v1.DeclareTopicRequest;
+import io.walnut.protocol.v1.DeclareTopicResponse;
 import io.walnut.protocol.v1.DeleteTopicRequest;
 import io.walnut.protocol.v1.DeleteTopicResponse;
 import io.walnut.protocol.v1.DescribeTopicRequest;
+import io.walnut.protocol.v1.FenceTopicRequest;
+import io.walnut.protocol.v1.FenceTopicResponse;
 import io.walnut.protocol.v1.FindOffsetsRequest;
 import io.walnut.protocol.v1.FindOffsetsResponse;
 import io.walnut.protocol.v1.GrowTopicRequest;
 import io.walnut.protocol.v1.GrowTopicResponse;
 import io.walnut.protocol.v1.ListTopicsRequest;
 import io.walnut.protocol.v1.ListTopicsResponse;
+import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.protocol.v1.ReadConsistency;
 import io.walnut.protocol.v1.RouteRecordsRequest;
 import io.walnut.protocol.v1.RouteRecordsResponse;
+import io.walnut.protocol.v1.TopicPart;
 import io.walnut.protocol.v1.TopicReference;
 import io.walnut.protocol.v1.TopicServiceGrpc;
 import io.walnut.protocol.v1.TrimTopicRequest;
@@ -26,6 +34,7 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** The calls on a name that may stand for a topic or a log. Thread-safe. */
 final class TopicCalls {
@@ -86,6 +95,34 @@ final class TopicCalls {
         GrowTopicResponse unused = caller.call(TopicServiceGrpc.getGrowTopicMethod(), request.build());
     }
 
+    void fence(long writerEpoch) {
+        var request = FenceTopicRequest.newBuilder().setTopic(pinned()).setWriterEpoch(writerEpoch);
+        FenceTopicResponse unused = caller.call(TopicServiceGrpc.getFenceTopicMethod(), request.build());
+    }
+
+    void declare(boolean isTopic) {
+        var request = DeclareTopicRequest.newBuilder().setName(topic.getName()).setIsTopic(isTopic);
+        DeclareTopicResponse unused = caller.call(TopicServiceGrpc.getDeclareTopicMethod(), request.build());
+    }
+
+    void removeCursor(String cursor) {
+        var request = CommitCursorRequest.newBuilder()
+                .setLog(topic.getName())
+                .setCursor(LogNames.checkCursor(cursor))
+                .setRemove(true);
+        try {
+            CommitCursorResponse unused = caller.call(LogServiceGrpc.getCommitCursorMethod(), request.build());
+        } catch (WalnutException.LogNotFound e) {
+            if (!e.isTopic()) {
+                throw e;
+            }
+            // A leader of release 0.4.0 takes only the name of a log.
+            offsets(OffsetSelector.START)
+                    .keySet()
+                    .forEach(log -> new AdminCalls(cluster).commitCursor(CursorMove.of(log, cursor, -1, 0), true));
+        }
+    }
+
     void trim(OffsetSelector before) {
         if (before.protocol.hasLast()) {
             throw new IllegalArgumentException(
@@ -116,11 +153,19 @@ final class TopicCalls {
         return Collections.unmodifiableMap(offsets);
     }
 
-    /** Returns the logs of each record: first its own, and then those that need a copy of it. */
-    List<List<String>> route(AppendCondition condition, List<Record> records) {
+    /** @param logs those of each record: first its own, and then those that need a copy of it */
+    record Routes(
+            int partitions,
+            List<List<String>> logs,
+            @Nullable TopicPart scope) {}
+
+    Routes route(AppendCondition condition, List<Record> records, boolean scoped) {
         AppendRequest.Builder append =
                 condition.request(topic.getName(), BatchEncoder.encode(records.toArray(Record[]::new)));
-        var request = RouteRecordsRequest.newBuilder().setTopic(topic).setBatch(append.getBatch());
+        var request = RouteRecordsRequest.newBuilder()
+                .setTopic(topic)
+                .setBatch(append.getBatch())
+                .setUsesPart(scoped);
         if (append.hasIdempotencyKey()) {
             request.setIdempotencyKey(append.getIdempotencyKey());
         }
@@ -133,7 +178,7 @@ final class TopicCalls {
                 .forEach(partition -> logs.add(new ArrayList<>(List.of(logName(answer.getPartitions(), partition)))));
         answer.getCopiesList()
                 .forEach(copy -> logs.get(copy.getRecord()).add(logName(answer.getPartitions(), copy.getPartition())));
-        return logs;
+        return new Routes(answer.getPartitions(), logs, answer.hasPart() ? answer.getPart() : null);
     }
 
     private String logName(int partitions, int number) {

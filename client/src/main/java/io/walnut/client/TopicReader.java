@@ -8,6 +8,7 @@ import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
@@ -27,11 +28,16 @@ public final class TopicReader implements AutoCloseable {
     private static final int BATCH_RECORDS = 256;
     private static final int BATCH_BYTES = 256 << 10;
 
-    /** What the thread of a partition hands over: records, a failure, or neither at its end. */
+    /** What the thread of a partition hands over: records, a failure, or neither at its end. The watcher hands over the partitions. */
     private record Delivery(
             String log,
             List<StoredRecord> records,
-            @Nullable RuntimeException failure) {}
+            @Nullable RuntimeException failure,
+            @Nullable List<String> partitions) {
+        Delivery(String log, List<StoredRecord> records, @Nullable RuntimeException failure) {
+            this(log, records, failure, null);
+        }
+    }
 
     private final PartitionedLog topic;
     private final boolean tail;
@@ -42,9 +48,10 @@ public final class TopicReader implements AutoCloseable {
     private final BlockingQueue<Delivery> deliveries = new ArrayBlockingQueue<>(4, true);
     private final Deque<TopicRecord> received = new ArrayDeque<>();
     private int unfinished;
-    private Deadline nextCheck = Deadline.in(Duration.ZERO, ClientClock.SYSTEM);
+    private volatile @Nullable Thread watcher;
     private @Nullable RuntimeException failure;
     private volatile boolean closed;
+    private volatile boolean ended;
 
     TopicReader(PartitionedLog topic, Map<String, Long> from, boolean tail, BiFunction<String, Long, LogReader> open) {
         this.topic = topic;
@@ -90,18 +97,23 @@ public final class TopicReader implements AutoCloseable {
             if (failure != null) {
                 throw failure;
             }
-            if (tail && (nextCheck.passed() || isAtEnd())) {
-                addNewPartitions();
+            if (tail && (watcher == null || isAtEnd())) {
+                List<String> logs = topic.refresh();
+                addNewPartitions(logs);
+                startWatcher(logs.size());
             }
             // A read takes one partition after the other, so that only one of them has records in memory.
             while (!unopened.isEmpty() && (tail || unfinished == 0)) {
                 start(unopened.remove());
             }
             if (isAtEnd()) {
+                ended = true;
                 return;
             }
-            Delivery delivery = take(Math.min(end.remainingNanos(), CHECK_SIZE_EVERY.toNanos()));
-            if (delivery != null) {
+            Delivery delivery = take(end.remainingNanos());
+            if (delivery != null && delivery.partitions != null) {
+                addNewPartitions(delivery.partitions);
+            } else if (delivery != null) {
                 failure = delivery.failure;
                 unfinished -= delivery.records.isEmpty() && failure == null ? 1 : 0;
                 delivery.records.forEach(record -> received.add(new TopicRecord(delivery.log, record)));
@@ -120,17 +132,42 @@ public final class TopicReader implements AutoCloseable {
         }
     }
 
-    private void addNewPartitions() {
-        nextCheck = Deadline.in(CHECK_SIZE_EVERY, ClientClock.SYSTEM);
-        List<String> logs;
-        try {
-            logs = topic.refresh();
-        } catch (WalnutException e) {
-            if (e.retryable() && !isAtEnd()) {
-                return; // the readers of the partitions decide when the cluster has been away for too long
-            }
-            throw e;
+    private void startWatcher(int known) {
+        if (watcher == null) {
+
+            Thread thread = ClientThreads.light("walnut-partitions-" + topic.name(), () -> watch(known));
+            watcher = thread;
+            thread.start();
         }
+    }
+
+    /** The readers of the partitions decide when the cluster has been away for too long. */
+    private void watch(int known) {
+        try {
+            for (int size = known; !closed && !ended; ) {
+                Deadline next = Deadline.in(CHECK_SIZE_EVERY, ClientClock.SYSTEM);
+                List<String> logs = List.of();
+                try {
+                    logs = topic.routing.refresh(CHECK_SIZE_EVERY, size);
+                } catch (WalnutException e) {
+                    if (!e.retryable() && !closed) {
+                        deliveries.put(new Delivery(topic.name(), List.of(), e));
+                        return;
+                    }
+                }
+                if (logs.size() > size) {
+                    size = logs.size();
+                    deliveries.put(new Delivery(topic.name(), List.of(), null, logs));
+                } else {
+                    TimeUnit.NANOSECONDS.sleep(next.remainingNanos()); // an older node answers at once
+                }
+            }
+        } catch (InterruptedException | IllegalStateException e) { // the reader or its client has been closed
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void addNewPartitions(List<String> logs) {
         if (logs.size() > MAX_TAILED) {
             throw ClientErrors.invalid("topic '" + topic.name() + "' has " + logs.size()
                     + " partitions; expected at most " + MAX_TAILED + " for one tail, so tail single partitions");
@@ -179,6 +216,7 @@ public final class TopicReader implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
+        Optional.ofNullable(watcher).ifPresent(Thread::interrupt);
         running.forEach((reader, thread) -> {
             reader.close();
             thread.interrupt();

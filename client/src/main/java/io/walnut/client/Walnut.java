@@ -3,13 +3,13 @@ package io.walnut.client;
 import io.grpc.ClientInterceptor;
 import io.grpc.ManagedChannel;
 import io.walnut.protocol.v1.OpenProducerResponse;
+import io.walnut.protocol.v1.WebHookRules;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -62,7 +62,6 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     private static final Duration DEFAULT_DEADLINE = Duration.ofSeconds(30);
     private static final Duration LONGEST_DEADLINE = Duration.ofDays(36_500);
     private static final long TICK_MS = 20;
-    private static final int MAX_KNOWN_TOPICS = 10_000;
 
     final ClusterAccess cluster;
     private final AsyncCalls async;
@@ -73,8 +72,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     final Set<QueueConsumer> consumers = ConcurrentHashMap.newKeySet();
     private final Set<LogReader> readers = ConcurrentHashMap.newKeySet();
     private final Set<RecordSubscription> subscriptions = ConcurrentHashMap.newKeySet();
-    /** The names that {@link #append} has found to be topics. */
-    private final Map<String, PartitionedLog> topics = new ConcurrentHashMap<>();
+    final TopicAppends topics = new TopicAppends(this);
 
     private final Runnable onClose;
 
@@ -148,33 +146,25 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      * @throws WalnutException.IdempotencyConflict if the idempotency key has been used for other records
      */
     public Appended append(String log, AppendCondition condition, Record... records) {
-        PartitionedLog topic = topics.get(LogNames.check(log));
-        try {
-            return topic == null ? appendToLog(log, condition, records) : topic.append(condition, records);
-        } catch (WalnutException.LogNotFound e) {
-            topics.remove(log);
-            if (e.mayHaveBeenApplied() || (topic == null && !e.isTopic())) {
-                throw e;
-            }
-        }
-        if (topics.size() >= MAX_KNOWN_TOPICS) {
-            topics.clear();
-        }
-        topic = partitioned(log);
-        topics.put(log, topic);
-        return topic.append(condition, records);
+        return topics.learning(List.of(LogNames.check(log)), () -> {
+            PartitionedLog topic = topics.topic(log);
+            return topic == null ? appendToLog(log, condition, false, records) : topic.append(condition, records);
+        });
     }
 
-    Appended appendToLog(String log, AppendCondition condition, Record... records) {
+    Appended appendToLog(String log, AppendCondition condition, boolean throughTopic, Record... records) {
         if (condition.hasKeys()) { // with a producer of its own, so that a refusal does not disturb other appends
-            return appendAll(List.of(LogAppend.to(log, records).onlyIf(condition)))
+            return atomicAppends
+                    .append(AtomicAppends.request(
+                            List.of(LogAppend.to(log, records).onlyIf(condition))))
                     .get(0);
         }
-        LogNames.check(log);
         if (Thread.currentThread().isInterrupted()) {
             throw ClientErrors.interrupted("append to log '" + log + "'", false, null);
         }
-        return pipelines.append(log, BatchEncoder.encode(records), condition).await(log);
+        return pipelines
+                .append(log, BatchEncoder.encode(records), condition, throughTopic)
+                .await(log);
     }
 
     /**
@@ -203,9 +193,10 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      */
     public CompletableFuture<Appended> appendAsync(String log, AppendCondition condition, Record... records) {
         if (condition.hasKeys()) {
-            var request =
-                    AtomicAppends.request(List.of(LogAppend.to(log, records).onlyIf(condition)));
-            return async.supply(() -> atomicAppends.append(request).get(0));
+            List<LogAppend> appends = List.of(LogAppend.to(log, records).onlyIf(condition));
+            var request = AtomicAppends.request(appends);
+            return async.supply(() ->
+                    topics.appendAll(appends, request, atomicAppends::append).get(0));
         }
         LogNames.check(log);
         return pipelines.append(log, BatchEncoder.encode(records), condition).future;
@@ -226,22 +217,23 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      *
      * <p>If this method fails with {@link WalnutException#mayHaveBeenApplied}, call {@link #resolve}.
      *
-     * @param appends each log at most once; may be empty
+     * @param appends each log or topic at most once; may be empty
      * @param moves each cursor at most once
-     * @return the offsets of the records, in the order of {@code appends}
+     * @return the offsets of the records, in the order of {@code appends}. For a topic, they are those in the partition of its first record
      * @throws WalnutException.CursorMoved if a cursor is not where a move expects it
      * @throws WalnutException.OffsetMismatch if a log does not end where its condition says
      * @throws WalnutException.Fenced if another worker has taken a lease, or another writer a log
      * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public List<Appended> appendAll(List<LogAppend> appends, CursorMove... moves) {
-        return atomicAppends.append(AtomicAppends.request(appends, moves));
+        return topics.appendAll(appends, AtomicAppends.request(appends, moves), atomicAppends::append);
     }
 
     /** Appends to several logs without blocking; see {@link #appendAll}. The records are encoded before this method returns. */
     public CompletableFuture<List<Appended>> appendAllAsync(List<LogAppend> appends, CursorMove... moves) {
         var request = AtomicAppends.request(appends, moves);
-        return async.supply(() -> atomicAppends.append(request));
+        List<LogAppend> copy = List.copyOf(appends);
+        return async.supply(() -> topics.appendAll(copy, request, atomicAppends::append));
     }
 
     /**
@@ -587,9 +579,14 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         return async.supply(() -> lag(log));
     }
 
-    /** Removes a named position. Has no effect if there is none. */
+    /** Removes a named position from a log or a topic. Has no effect if there is none. */
     public void removeCursor(String log, String cursor) {
-        admin.commitCursor(CursorMove.of(log, cursor, -1, 0), true);
+        try {
+            admin.commitCursor(CursorMove.of(log, cursor, -1, 0), true);
+        } catch (WalnutException.LogNotFound e) {
+            requireTopic(e);
+            new TopicCalls(cluster, log, false).removeCursor(cursor);
+        }
     }
 
     /** Removes a named position without blocking; see {@link #removeCursor(String, String)}. */
@@ -719,14 +716,17 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     }
 
     /**
-     * Changes the settings of a log. Records that they no longer allow are deleted within seconds.
+     * Changes the settings of a log, or of all partitions of a topic; the result then describes partition 0. Records that they no longer allow are deleted within seconds.
      *
      * @param settings the limits to change; start from {@link LogSettings#UNCHANGED} to keep the others
      * @return the log after the change
      * @throws WalnutException.LogNotFound if the log does not exist, or is deleted during the call
      */
     public LogDetails alter(String log, LogSettings settings) {
-        return admin.alter(log, settings);
+        return orTopic(() -> admin.alter(log, settings), () -> {
+            new TopicCalls(cluster, log, false).alter(settings, WebHookRules.getDefaultInstance());
+            return details(log + "/0");
+        });
     }
 
     /** Changes the settings of a log without blocking; see {@link #alter}. */
@@ -759,7 +759,10 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      * @throws WalnutException.LogNotFound if the log does not exist, or is deleted during the call
      */
     public LogInfo fence(String log, long writerEpoch) {
-        return admin.fence(log, writerEpoch);
+        return orTopic(() -> admin.fence(log, writerEpoch), () -> {
+            new TopicCalls(cluster, log, false).fence(writerEpoch);
+            return describe(log + "/0");
+        });
     }
 
     /** Takes over a log without blocking; see {@link #fence}. */
@@ -886,9 +889,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         try {
             admin.delete(log, false);
         } catch (WalnutException.LogNotFound e) {
-            if (!e.isTopic()) {
-                throw e;
-            }
+            requireTopic(e);
             new TopicCalls(cluster, log, false).delete();
         }
     }
@@ -906,6 +907,21 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     /** Deletes a log without blocking; see {@link #delete}. */
     public CompletableFuture<Void> deleteAsync(String log) {
         return async.run(() -> delete(log));
+    }
+
+    private static <T> T orTopic(Supplier<T> onLog, Supplier<T> onTopic) {
+        try {
+            return onLog.get();
+        } catch (WalnutException.LogNotFound e) {
+            requireTopic(e);
+            return onTopic.get();
+        }
+    }
+
+    private static void requireTopic(WalnutException.LogNotFound e) {
+        if (!e.isTopic()) {
+            throw e;
+        }
     }
 
     // ---- The cluster and this client

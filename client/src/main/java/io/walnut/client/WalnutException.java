@@ -177,6 +177,10 @@ public abstract sealed class WalnutException extends RuntimeException {
         Refused(Facts facts) {
             super(facts);
         }
+
+        boolean isRouteChanged() {
+            return detail.getRouteChanged();
+        }
     }
 
     /** Thrown if the caller lacks a permission, which the message names. */

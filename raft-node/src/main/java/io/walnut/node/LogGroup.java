@@ -35,7 +35,8 @@ public final class LogGroup implements AutoCloseable {
             member.logs().readArchiveWith(tier.reader());
             replica = parts.add(new GroupReplica(member, config.nodeId(), resources.keyDirectory));
             leader = parts.add(new GroupLeader(member, replica, config, resources.heapBytes, metrics));
-            maintenance = parts.add(new LogMaintenance(member, leader, config, resources.heapBytes));
+            maintenance =
+                    parts.add(new LogMaintenance(member, leader, replica.hiddenValues(), config, resources.heapBytes));
             parts.add(new CapacityWatch(member, leader, config));
             parts.add(tier.start(member, leader, metrics, resources.groupDirectory));
         } catch (RuntimeException | Error e) {

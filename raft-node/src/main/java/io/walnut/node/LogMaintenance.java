@@ -1,6 +1,7 @@
 package io.walnut.node;
 
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.keys.IdempotencyLog;
 import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.clock.ClusterClock;
@@ -47,7 +48,7 @@ final class LogMaintenance implements AutoCloseable {
     private CompletableFuture<?> forgetting = CompletableFuture.completedFuture(null);
 
     /** Starts retention and the other periodic tasks. */
-    LogMaintenance(RaftMember group, GroupLeader leader, NodeConfig config, long heapBytes) {
+    LogMaintenance(RaftMember group, GroupLeader leader, HiddenValues hidden, NodeConfig config, long heapBytes) {
         this.timer = group.environment().newTimer("log-maintenance");
         this.group = group;
         this.leader = leader;
@@ -58,6 +59,7 @@ final class LogMaintenance implements AutoCloseable {
                 () -> leader.heap().smallestLimit().bytes());
         this.retention = new RetentionScheduler(
                 pages,
+                hidden,
                 group::isReadyLeader,
                 leader::submit,
                 this::expiryTime,

@@ -1,6 +1,7 @@
 package io.walnut.chaos.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
@@ -103,6 +104,38 @@ class RollingUpgradeTest {
             }
             Await.await(
                     "no alarm is left", () -> new Alarms(walnut.admin()).list().isEmpty());
+        }
+    }
+
+    @Test
+    void theSwitchStoresGrownTopicsWithTheirQueuesAndLeavesNumberedLogsAlone() throws Exception {
+        LocalCluster cluster =
+                LocalCluster.create(directory, LogContent.steadyNodes().with("snapshot.every", "5s"));
+        try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.home());
+                Walnut walnut = LogContent.connect(cluster)) {
+            versions.startAll();
+            cluster.awaitReady(LocalCluster.START_TIMEOUT);
+            for (String log : List.of("account/0", "account/1", "account/7", "shards/0", "shards/1")) {
+                walnut.createLog(log);
+            }
+            try (TopicLoad load = new TopicLoad(walnut)) {
+                roll(cluster, load::growAndAwaitMore, id -> upgrade(versions, id));
+                assertThat(upgradeCommand(cluster, "status").out())
+                        .containsPattern("will.be.topics.*counters, orders\n")
+                        .containsPattern("numbered.logs.*account, shards\n");
+                walnut.partitioned("shards").declare(true);
+                String shown = upgradeCommand(cluster, "topics").out();
+                assertThat(shown).containsPattern("orders +topic +8 +ship").containsPattern("shards +topic");
+
+                assertThat(upgradeCommand(cluster, "finalize").out()).contains("release 0.5.0 or later");
+
+                assertThat(upgradeCommand(cluster, "topics").out()).isEqualTo(shown);
+                roll(cluster, load::growAndAwaitMore, cluster::start);
+                load.verify();
+            }
+            walnut.delete("account/0");
+            assertThatThrownBy(() -> walnut.delete("shards/0")).hasMessageContaining("is a partition");
+            assertThat(LogContent.commonHash(walnut)).isNotEmpty();
         }
     }
 

@@ -11,6 +11,7 @@ import io.walnut.protocol.v1.Durability;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.KeyCondition;
 import io.walnut.protocol.v1.ProducerStamp;
+import io.walnut.protocol.v1.TopicPart;
 import io.walnut.wal.logs.command.KeyChecks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -51,7 +52,31 @@ final class AppendMessages {
         return new NewBatch.Keys(
                 request.hasIdempotencyKey() ? request.getIdempotencyKey() : null,
                 request.hasKeyCondition() ? condition.getKey().asReadOnlyByteBuffer() : null,
-                condition.hasOffset() ? offset : KeyChecks.ABSENT);
+                condition.hasOffset() ? offset : KeyChecks.ABSENT,
+                false,
+                condition.getLog().isEmpty() ? null : condition.getLog(),
+                request.hasTopicPart() ? part(request.getTopicPart()) : null);
+    }
+
+    private static NewBatch.TopicPart part(TopicPart part) {
+        TopicPart.Key key = part.getKey();
+        return new NewBatch.TopicPart(
+                Math.max(0, part.getCopies()),
+                part.hasKey()
+                        ? new NewBatch.RoutedKey(key.getContentHash(), key.getPlacement(), key.getRepeat())
+                        : null);
+    }
+
+    static TopicPart protocol(NewBatch.TopicPart part) {
+        var message = TopicPart.newBuilder();
+        NewBatch.RoutedKey key = part.key();
+        if (key != null) {
+            message.getKeyBuilder()
+                    .setContentHash(key.contentHash())
+                    .setPlacement(key.placement())
+                    .setRepeat(key.repeat());
+        }
+        return message.build();
     }
 
     static NewBatch.Stamp stamp(ProducerStamp stamp) {

@@ -11,6 +11,7 @@ import io.walnut.node.service.ServiceException.Code;
 import io.walnut.protocol.v1.Damage;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
+import io.walnut.wal.logs.Result.Reason;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -77,7 +78,8 @@ public final class GrpcErrors {
                 detail.setStartOffset(e.startOffset)
                         .setEndOffset(e.endOffset)
                         .setCursorOffset(e.cursorOffset)
-                        .setCurrentEpoch(e.currentEpoch);
+                        .setCurrentEpoch(e.currentEpoch)
+                        .setRouteChanged(e.reason == Reason.ROUTE_CHANGED);
                 if (e.code() == Code.KEY_MISMATCH && e.keyOffset >= 0) {
                     detail.setKeyOffset(e.keyOffset);
                 }

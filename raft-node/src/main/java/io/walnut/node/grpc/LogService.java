@@ -61,6 +61,7 @@ import io.walnut.protocol.v1.TrimLogResponse;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.command.Command;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -119,6 +120,10 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
                             move.getDeadLetter()))
                     .toList();
             AppendAllResponse.Builder response = AppendAllResponse.newBuilder();
+            if (batches.isEmpty()
+                    && service.cursors().commitInTopic(CallContexts.current(), request.getTopic(), updates)) {
+                return response.build();
+            }
             for (AppendReceipt receipt : service.appends().appendAll(CallContexts.current(), batches, updates)) {
                 response.addAppends(AppendMessages.response(receipt));
             }
@@ -202,6 +207,15 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
             Consistency consistency = ReadStream.consistency(request.getConsistency());
             if (request.getCountPartitions() && !request.getWithDetails()) {
                 var found = service.topics().resolve(CallContexts.current(), request.getName(), consistency);
+                if (request.getWaitMs() != 0 && found.partitions() == request.getKnownPartitions()) {
+                    service.reads()
+                            .awaitGrowth(
+                                    CallContexts.current(),
+                                    request.getName(),
+                                    found.partitions(),
+                                    Duration.ofMillis(Integer.toUnsignedLong(request.getWaitMs())));
+                    found = service.topics().resolve(CallContexts.current(), request.getName(), Consistency.LOCAL);
+                }
                 var response = DescribeLogResponse.newBuilder()
                         .setPartitions(found.partitions())
                         .setCompactedPartitions(found.compacted());

@@ -11,19 +11,25 @@ import io.walnut.node.service.SettingValues;
 import io.walnut.node.service.TopicDescription;
 import io.walnut.node.service.TopicName;
 import io.walnut.node.service.TopicOperations;
-import io.walnut.node.service.TopicRouter;
+import io.walnut.node.service.TopicRoute;
 import io.walnut.node.service.TopicSummary;
 import io.walnut.protocol.v1.AlterTopicRequest;
 import io.walnut.protocol.v1.AlterTopicResponse;
 import io.walnut.protocol.v1.AppendRequest;
+import io.walnut.protocol.v1.DeclareTopicRequest;
+import io.walnut.protocol.v1.DeclareTopicResponse;
 import io.walnut.protocol.v1.DeleteTopicRequest;
 import io.walnut.protocol.v1.DeleteTopicResponse;
 import io.walnut.protocol.v1.DescribeTopicRequest;
 import io.walnut.protocol.v1.DescribeTopicResponse;
+import io.walnut.protocol.v1.FenceTopicRequest;
+import io.walnut.protocol.v1.FenceTopicResponse;
 import io.walnut.protocol.v1.FindOffsetsRequest;
 import io.walnut.protocol.v1.FindOffsetsResponse;
 import io.walnut.protocol.v1.GrowTopicRequest;
 import io.walnut.protocol.v1.GrowTopicResponse;
+import io.walnut.protocol.v1.ListNumberedRequest;
+import io.walnut.protocol.v1.ListNumberedResponse;
 import io.walnut.protocol.v1.ListTopicsRequest;
 import io.walnut.protocol.v1.ListTopicsResponse;
 import io.walnut.protocol.v1.RouteRecordsRequest;
@@ -34,6 +40,8 @@ import io.walnut.protocol.v1.TopicTotals;
 import io.walnut.protocol.v1.TrimTopicRequest;
 import io.walnut.protocol.v1.TrimTopicResponse;
 import io.walnut.wal.logs.command.LogSeries;
+import java.util.Optional;
+import java.util.TreeSet;
 
 /** Translates the gRPC calls on topics into operations of the service layer. All handlers run in virtual threads. */
 final class TopicService implements TopicServiceGrpc.AsyncService, BindableService {
@@ -67,6 +75,8 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
                             .toList())
                     .setWebHook(LogMessages.protocol(topic.webHook()))
                     .putAllLag(topic.lagByGroup())
+                    .setDeclared(topic.declared())
+                    .setWriterEpoch(topic.writerEpoch())
                     .build();
         });
     }
@@ -106,6 +116,38 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
         errors.answer(client, () -> {
             topics.grow(CallContexts.current(request), name(request.getTopic()), request.getPartitions());
             return GrowTopicResponse.getDefaultInstance();
+        });
+    }
+
+    @Override
+    public void fenceTopic(FenceTopicRequest request, StreamObserver<FenceTopicResponse> client) {
+        errors.answer(client, () -> {
+            topics.fence(CallContexts.current(request), name(request.getTopic()), request.getWriterEpoch());
+            return FenceTopicResponse.getDefaultInstance();
+        });
+    }
+
+    @Override
+    public void declareTopic(DeclareTopicRequest request, StreamObserver<DeclareTopicResponse> client) {
+        errors.answer(client, () -> {
+            topics.declare(CallContexts.current(request), request.getName(), request.getIsTopic());
+            return DeclareTopicResponse.getDefaultInstance();
+        });
+    }
+
+    @Override
+    public void listNumbered(ListNumberedRequest request, StreamObserver<ListNumberedResponse> client) {
+        errors.answer(client, () -> {
+            TopicOperations.Numbered page = topics.numbered(CallContexts.current(), request.getAfter());
+            var response = ListNumberedResponse.newBuilder()
+                    .setNextAfter(page.nextAfter().orElse(""));
+            page.topics()
+                    .forEach(topic -> response.addNamesBuilder()
+                            .setName(topic.name())
+                            .setPartitions(topic.partitions())
+                            .setIsTopic(topic.state().declared())
+                            .addAllQueues(new TreeSet<>(topic.state().queues().keySet())));
+            return response.build();
         });
     }
 
@@ -155,11 +197,12 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
             }
             CallContext call = CallContexts.current();
             service.catalog().admit(call);
-            TopicRouter.Route route =
-                    service.router().route(call, name(request.getTopic()), AppendMessages.batch(append.build()));
+            TopicRoute route = service.router()
+                    .route(call, name(request.getTopic()), AppendMessages.batch(append.build()), request.getUsesPart());
             var response = RouteRecordsResponse.newBuilder()
                     .setPartitions(route.series().count())
                     .addAllRoutes(route.partitions());
+            Optional.ofNullable(route.scope()).map(AppendMessages::protocol).ifPresent(response::setPart);
             route.copies()
                     .forEach(copy ->
                             response.addCopiesBuilder().setRecord(copy.record()).setPartition(copy.partition()));

@@ -147,12 +147,18 @@ record KeyFile(Path directory, Range range, long entries) {
         private final ByteBuffer block = ByteBuffer.allocate(BLOCK_BYTES);
         private long supplied;
 
+        /** The number of entries in the block that was loaded last. */
+        private int loaded;
+
         private Reader(FileChannel channel) {
             this.channel = channel;
         }
 
         /** Returns the offset of a key, or {@link KeyChecks#ABSENT}. */
         long find(KeyHash key) throws IOException {
+            if (loaded > 0 && key.compareTo(entry(0).key) >= 0 && key.compareTo(entry(loaded - 1).key) <= 0) {
+                return findInBlock(key, loaded);
+            }
             long low = 0;
             long high = Math.ceilDiv(entries, blockEntries()) - 1;
             double lowHash = -0x1p63;
@@ -206,7 +212,8 @@ record KeyFile(Path directory, Range range, long entries) {
             if (block.getInt(CHECKSUM_POSITION) != checksum(range, number, block)) {
                 throw new DamagedException(KeyFile.this, "has a wrong checksum in block " + number);
             }
-            return (int) Math.min(blockEntries(), entries - number * blockEntries());
+            loaded = (int) Math.min(blockEntries(), entries - number * blockEntries());
+            return loaded;
         }
 
         private Entry entry(int number) {

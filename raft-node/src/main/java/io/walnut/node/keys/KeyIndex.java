@@ -14,10 +14,10 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -117,13 +117,13 @@ public final class KeyIndex implements AutoCloseable {
                 return Optional.empty();
             }
             try {
-                OptionalLong offset = find(before, hash, deadlineNanos);
-                if (offset.isEmpty()) {
+                long[] offset = find(before, List.of(hash), deadlineNanos);
+                if (offset == null) {
                     wake.release();
                     environment.sleep(RETRY_PAUSE);
                     continue;
                 }
-                Optional<RecordPage.Run> record = read(logId, offset.getAsLong(), key, withDeletes);
+                Optional<RecordPage.Run> record = read(logId, offset[0], key, withDeletes);
                 // A record that was removed meanwhile may have a successor that this attempt has not seen.
                 if (record.isPresent() || !hasLostRecords(before)) {
                     return record;
@@ -134,8 +134,36 @@ public final class KeyIndex implements AutoCloseable {
                 }
             }
         } while (environment.nanoTime() - deadlineNanos < 0);
+        throw notIndexed(logId);
+    }
+
+    /**
+     * Returns the newest indexed offset of each key, or {@link KeyChecks#ABSENT}. The record there may be gone, or have another key with the
+     * same hash. Quickest if the keys are sorted.
+     */
+    long[] newestOffsets(long logId, List<KeyHash> keys, long deadlineNanos)
+            throws IOException, TimeoutException, InterruptedException {
+        do {
+            LiveRecords live = LiveRecords.of(pages.index(), logId);
+            long[] offsets = live == null ? absent(keys.size()) : find(live, keys, deadlineNanos);
+            if (offsets != null) {
+                return offsets;
+            }
+            wake.release();
+            environment.sleep(RETRY_PAUSE);
+        } while (environment.nanoTime() - deadlineNanos < 0);
+        throw notIndexed(logId);
+    }
+
+    private static long[] absent(int keys) {
+        long[] offsets = new long[keys];
+        Arrays.fill(offsets, KeyChecks.ABSENT);
+        return offsets;
+    }
+
+    private TimeoutException notIndexed(long logId) {
         String failure = indexer.failure(logId);
-        throw new TimeoutException("it has reached offset " + KeyIndexer.endOffset(indexer.files(logId))
+        return new TimeoutException("it has reached offset " + KeyIndexer.endOffset(indexer.files(logId))
                 + (failure == null ? "" : ", and then failed with " + failure));
     }
 
@@ -144,40 +172,42 @@ public final class KeyIndex implements AutoCloseable {
         return now == null || now.removals() != before.removals();
     }
 
-    /** Returns the newest indexed offset of a key, or {@link KeyChecks#ABSENT}. Empty if the index is not ready. */
-    private OptionalLong find(LiveRecords live, KeyHash key, long deadlineNanos)
+    /** Returns the newest indexed offset of each key, or {@link KeyChecks#ABSENT}. Null if the index is not ready. */
+    private long @Nullable [] find(LiveRecords live, List<KeyHash> keys, long deadlineNanos)
             throws IOException, InterruptedException {
         long logId = live.log().id();
         ReentrantLock lock = tailLocks.get(Math.floorMod(logId, tailLocks.size()));
         if (!environment.await(lock::tryLock, deadlineNanos - environment.nanoTime())) {
-            return OptionalLong.empty();
+            return null;
         }
         List<KeyFile> files;
+        long[] offsets;
         try {
             files = indexer.files(logId);
             HeapKeys tail = completeTail(live, KeyIndexer.endOffset(files), deadlineNanos);
             if (tail == null) {
-                return OptionalLong.empty();
+                return null;
             }
-            Long offset = tail.offsets.get(key);
-            if (offset != null) {
-                return OptionalLong.of(offset);
-            }
+            offsets = keys.stream()
+                    .mapToLong(key -> tail.offsets.getOrDefault(key, KeyChecks.ABSENT))
+                    .toArray();
         } finally {
             lock.unlock();
         }
         for (KeyFile file : files.reversed()) {
+            if (Arrays.stream(offsets).noneMatch(offset -> offset == KeyChecks.ABSENT)) {
+                break;
+            }
             try (KeyFile.Reader reader = file.open()) {
-                long offset = reader.find(key);
-                if (offset != KeyChecks.ABSENT) {
-                    return OptionalLong.of(offset);
+                for (int i = 0; i < offsets.length; i++) {
+                    offsets[i] = offsets[i] == KeyChecks.ABSENT ? reader.find(keys.get(i)) : offsets[i];
                 }
             } catch (KeyFile.DamagedException e) { // or a merge has replaced it
                 indexer.report(e);
-                return OptionalLong.empty();
+                return null;
             }
         }
-        return OptionalLong.of(KeyChecks.ABSENT);
+        return offsets;
     }
 
     /** Returns the keys from an offset up to the stable offset, or null if they are too many. */

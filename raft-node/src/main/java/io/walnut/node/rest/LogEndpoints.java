@@ -124,13 +124,19 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
     private static NewBatch withKeys(NewBatch batch, RestRequest request) throws ProblemException {
         String idempotencyKey = request.has("idempotency-key") ? idempotencyKey(request.text("idempotency-key")) : null;
         String condition = "walnut-expected-key-offset";
+        String partition = "walnut-expected-key-log";
         if (!request.has(condition)) {
+            if (request.has(partition)) {
+                throw invalid(
+                        "Walnut-Expected-Key-Log goes only with Walnut-Expected-Key-Offset; add that, or leave the header out");
+            }
             return idempotencyKey == null ? batch : batch.withKeys(new NewBatch.Keys(idempotencyKey, null, -1));
         }
         long offset = request.text(condition).equals("absent")
                 ? -1
                 : request.number(condition).orElseThrow();
-        return batch.withKeys(new NewBatch.Keys(idempotencyKey, ByteBuffer.wrap(request.bytes("key")), offset));
+        return batch.withKeys(new NewBatch.Keys(idempotencyKey, ByteBuffer.wrap(request.bytes("key")), offset)
+                .withKeyLog(request.has(partition) ? request.text(partition) : null));
     }
 
     /** Some clients put the key in quotes. Clients also disagree on the encoding of headers, so only ASCII is the same key for all. */

@@ -1,5 +1,6 @@
 package io.walnut.node.retention;
 
+import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.wal.logs.LogPolicy;
@@ -16,11 +17,16 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.ConcurrentModificationException;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,8 +37,8 @@ import org.slf4j.LoggerFactory;
  * log from its start, and removes what they supersede. If those keys do not fit into memory, it sorts all keys on the disk instead.
  * If the disk has no space for that either, it works in rounds, each for as many keys as fit, and reads the log once per round.
  *
- * <p>Records are removed in the order of their offsets, one command after the other, so a delete never goes before the records that it
- * hides, wherever a compaction stops. Each command also carries the {@link DeleteHolds} that the removals so far
+ * <p>Records are removed one command after the other, and a delete never goes before the records that it
+ * hides, wherever a compaction stops. In a topic, that includes the {@link HiddenValues} of other partitions. Each command also carries the {@link DeleteHolds} that the removals so far
  * require. For one thread.
  *
  * <p>A key in memory takes about 140 bytes plus its length, and the keys may fill a sixteenth of the heap. The sort on the disk takes
@@ -43,6 +49,9 @@ final class KeyCompaction {
 
     private static final int KEY_OVERHEAD_BYTES = 136;
 
+    /** A record that hides a value in another partition makes a compaction due again after at least this time. */
+    private static final Duration HIDING_RECHECK = Duration.ofHours(1);
+
     /**
      * The bounds of a compaction.
      *
@@ -52,7 +61,13 @@ final class KeyCompaction {
      */
     record Bounds(long keyBytes, int ranges, Path directory) {}
 
+    /** See {@link HiddenValues#hiding}. */
+    interface Hiding {
+        Set<Long> among(long logId, List<HiddenValues.Candidate> candidates) throws IOException;
+    }
+
     private final PageReader pages;
+    private final Hiding hiding;
     private final RecordScan scan;
     private final Consumer<Command> apply;
     private final Bounds bounds;
@@ -66,6 +81,11 @@ final class KeyCompaction {
     private long keyBytes;
     private OffsetRanges.Builder dead = new OffsetRanges.Builder();
     private long expiresMs;
+
+    /** The records that may go unless they hide a value in another partition. Null for a log that has no other partitions. */
+    private @Nullable List<HiddenValues.Candidate> candidates;
+
+    private long candidateBytes;
 
     private Compaction before = Compaction.NONE;
 
@@ -87,12 +107,14 @@ final class KeyCompaction {
      */
     KeyCompaction(
             PageReader pages,
+            Hiding hiding,
             Consumer<Command> apply,
             Bounds bounds,
             long logId,
             InstantSource clock,
             Map<Long, DeleteHolds> unstored) {
         this.pages = pages;
+        this.hiding = hiding;
         this.scan = new RecordScan(pages, logId);
         this.apply = apply;
         this.bounds = bounds;
@@ -185,12 +207,14 @@ final class KeyCompaction {
     private void remove(long clean, Superseded superseded) throws IOException {
         expiresMs = Compaction.NEVER;
         roundEnd = clean;
+        candidates = HiddenValues.topicOf(pages.index(), logId).isPresent() ? new ArrayList<>() : null;
         if (before.cleanOffset() < clean
                 && knownGaps.within(before.cleanOffset(), clean).offsets() > 0) {
             // A restored log has the gaps of its source's compactions, but not their holds.
             staleUntilMs = Compaction.NEVER;
         }
         long _ = scan.visit(0, clean, (offset, record, appendedMs) -> judge(offset, record, appendedMs, superseded));
+        judgeCandidates();
         before = new Compaction(OffsetRanges.NONE, clean, nowMs, expiresMs, holds());
         staleUntilMs = 0;
         submit();
@@ -216,7 +240,8 @@ final class KeyCompaction {
             endsMs = Compaction.after(record.timeMs(appendedMs), record.timeToLiveMs());
         }
         ByteBuffer key = record.key();
-        if (key != null && superseded.test(offset, key)) {
+        boolean isSuperseded = key != null && superseded.test(offset, key);
+        if (isSuperseded) {
             // The successor now hides this value, and also the values that this record was held for.
             staleUntilMs = Math.max(
                     staleUntilMs,
@@ -227,10 +252,42 @@ final class KeyCompaction {
         }
         if (endsMs > nowMs) {
             expiresMs = Math.min(expiresMs, endsMs);
-        } else if (dead.add(offset, offset + 1).size() == bounds.ranges) {
-            submit();
+        } else if (key != null && !isSuperseded && candidates != null) {
+            candidateBytes += key.remaining() + KEY_OVERHEAD_BYTES;
+            candidates.add(new HiddenValues.Candidate(
+                    offset, ByteBuffer.allocate(key.remaining()).put(key).flip(), !record.deletes()));
+            if (candidateBytes >= bounds.keyBytes / 2) {
+                judgeCandidates();
+            }
+        } else {
+            drop(offset);
         }
         return true;
+    }
+
+    private void drop(long offset) {
+        if (dead.add(offset, offset + 1).size() == bounds.ranges) {
+            submit();
+        }
+    }
+
+    private void judgeCandidates() throws IOException {
+        if (candidates == null || candidates.isEmpty()) {
+            return;
+        }
+        if (dead.size() > 0) {
+            submit(); // the candidates have lower offsets
+        }
+        Set<Long> kept = hiding.among(logId, candidates);
+        for (HiddenValues.Candidate candidate : candidates) {
+            if (kept.contains(candidate.offset())) {
+                expiresMs = Math.min(expiresMs, Math.max(keptUntilMs(nowMs), nowMs + HIDING_RECHECK.toMillis()));
+            } else {
+                drop(candidate.offset());
+            }
+        }
+        candidates.clear();
+        candidateBytes = 0;
     }
 
     /** Returns the time until which the newest record of a key must stay, even if it is a delete or has expired. */

@@ -1,5 +1,6 @@
 package io.walnut.node.retention;
 
+import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
@@ -53,6 +54,7 @@ public final class RetentionScheduler implements AutoCloseable {
 
     private final Environment environment;
     private final PageReader pages;
+    private final HiddenValues hidden;
     private final BooleanSupplier leads;
     private final Function<Command, CompletableFuture<?>> submit;
     private final InstantSource clock;
@@ -81,6 +83,7 @@ public final class RetentionScheduler implements AutoCloseable {
      */
     public RetentionScheduler(
             PageReader pages,
+            HiddenValues hidden,
             BooleanSupplier leads,
             Function<Command, CompletableFuture<?>> submit,
             InstantSource clock,
@@ -94,6 +97,7 @@ public final class RetentionScheduler implements AutoCloseable {
         this.compaction = environment.newTimer("compaction");
         this.restUntilNanos = environment.nanoTime();
         this.pages = pages;
+        this.hidden = hidden;
         this.leads = leads;
         this.submit = submit;
         this.clock = clock;
@@ -222,7 +226,8 @@ public final class RetentionScheduler implements AutoCloseable {
     private void compactNow(long logId, boolean scheduled) {
         try {
             long _ = tick();
-            new KeyCompaction(pages, this::applyCompaction, bounds, logId, clock, unstoredHolds).run(scheduled);
+            new KeyCompaction(pages, hidden::hiding, this::applyCompaction, bounds, logId, clock, unstoredHolds)
+                    .run(scheduled);
         } catch (IOException e) {
             throw new UncheckedIOException("cannot compact the log with the id " + logId + ": " + e.getMessage(), e);
         }

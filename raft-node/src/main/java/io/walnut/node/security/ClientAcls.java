@@ -3,6 +3,7 @@ package io.walnut.node.security;
 import com.google.common.collect.Iterables;
 import io.walnut.node.security.Acl.Operation;
 import io.walnut.node.security.Acl.ResourceType;
+import io.walnut.wal.logs.LogName;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -107,7 +108,7 @@ final class ClientAcls {
      */
     Verdict decideByName(Permission permission, String log, String topic) {
         Verdict verdict = decide(ResourceType.TOPIC, onTopic(permission), log);
-        if (TopicView.partitionNumber(log) < 0) {
+        if (LogName.partitionNumber(log) < 0) {
             return verdict;
         }
         Verdict ofTopic = decide(ResourceType.TOPIC, onTopic(permission), log.substring(0, log.lastIndexOf('/')));

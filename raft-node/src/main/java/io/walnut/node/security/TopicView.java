@@ -16,21 +16,6 @@ public interface TopicView {
         }
     };
 
-    /** Returns the number after the last slash of a name, or -1 if no partition can have that name. */
-    static int partitionNumber(String log) {
-        int start = log.lastIndexOf('/') + 1;
-        int digits = log.length() - start;
-        if (start == 0 || digits == 0 || digits > 5 || (digits > 1 && log.charAt(start) == '0')) {
-            return -1;
-        }
-        for (int i = start; i < log.length(); i++) {
-            if (log.charAt(i) < '0' || log.charAt(i) > '9') {
-                return -1;
-            }
-        }
-        return Integer.parseInt(log, start, log.length(), 10);
-    }
-
     /** Returns the topic of which a log is a partition, or would become one together with no other existing log. */
     Optional<String> governingTopic(String log);
 

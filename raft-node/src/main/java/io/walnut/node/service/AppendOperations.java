@@ -193,6 +193,13 @@ public final class AppendOperations {
             CallContext call, NewBatch batch, Quotas.Use use, @Nullable TracedAppend traced, Runnable admitted)
             throws ServiceException {
         AppendItem item = item(call, batch, use);
+        if (batch.hasConditionOnTopic()) {
+            var result = (Result.Appends) wait.forChange(
+                    call, leader.apply(new Command.Transaction(leader.nowMs(), List.of(item), List.of())));
+            keys.noteOutcome(batch, item, result.outcomes().getFirst());
+            return CompletableFuture.completedFuture(
+                    AppendReceipt.of(result.outcomes().getFirst(), item.logId(), replica));
+        }
         long deadlineNanos = deadlineNanos(call);
         if (traced == null) {
             return leader.append(item, deadlineNanos, admitted);
@@ -315,6 +322,7 @@ public final class AppendOperations {
         List<AppendReceipt> receipts = new ArrayList<>(items.size());
         for (int i = 0; i < items.size(); i++) {
             Result.AppendOutcome outcome = result.outcomes().get(i);
+            keys.noteOutcome(batches.get(i), items.get(i), outcome);
             // If a batch was aborted, another one has the reason, which is thrown here.
             if (!(outcome instanceof Result.NotAppended(Result.Rejection why)
                     && why.reason() == Result.Reason.ABORTED)) {
@@ -364,7 +372,8 @@ public final class AppendOperations {
             bytes += batch.sizeBytes()
                     + Command.ITEM_OVERHEAD_BYTES
                     + Command.CONDITION_BYTES
-                    + (batch.hasKeys() ? KeyChecks.MAX_BYTES : 0);
+                    + (batch.hasKeys() ? KeyChecks.MAX_BYTES : 0)
+                    + (batch.keys().topic() == null ? 0 : KeyChecks.MAX_TOPIC_BYTES + 1);
         }
         // As when it is appended alone, the limit of a translated batch takes the place of the configured ones.
         boolean hasOwnLimit =

@@ -1,6 +1,7 @@
 package io.walnut.node.service;
 
 import io.walnut.wal.logs.QueueInfo;
+import io.walnut.wal.logs.TopicState;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -14,7 +15,7 @@ public record ConsumerGroup(String name, Kind kind, List<Member> members, List<P
     public static final String KAFKA_PREFIX = "kafka/";
 
     /** Begins the name of the queue of a Kafka share group. */
-    public static final String SHARE_PREFIX = "share/";
+    public static final String SHARE_PREFIX = TopicState.SHARE_PREFIX;
 
     /** How the consumers keep their positions. */
     public enum Kind {

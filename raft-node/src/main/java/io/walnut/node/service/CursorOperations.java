@@ -6,10 +6,13 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /** Moves, removes and leases cursors. A {@code logId} of {@link Command#ANY_LOG} matches every log of the name. Thread-safe. */
 public final class CursorOperations {
@@ -68,9 +71,14 @@ public final class CursorOperations {
         });
     }
 
-    /** Removes a cursor under the conditions of an update, whose offset is ignored. Returns the log. */
+    /** Removes a cursor under the conditions of an update, whose offset is ignored. Returns the log, or partition 0 of a topic. */
     public LogInfo remove(CallContext call, long logId, CursorUpdate update) throws ServiceException {
         return calls.run(call, ServiceOperation.REMOVE_CURSOR, update.log(), () -> {
+            if (logId == Command.ANY_LOG && !update.isConditional() && names.partitions(update.log()) > 0) {
+                List<LogInfo> partitions = partitions(call, update.log());
+                removeAll(call, update.cursor(), partitions);
+                return partitions.getFirst();
+            }
             LogInfo log = lookup.atLeader(call, update.log(), logId);
             refusePartOfQueue(update.cursor(), List.of(log));
             removalCheck.check(call, update.cursor());
@@ -91,13 +99,56 @@ public final class CursorOperations {
     /** Removes a cursor from each partition of a topic. */
     public void remove(CallContext call, String name, String cursor) throws ServiceException {
         boolean _ = calls.run(call, ServiceOperation.REMOVE_CURSOR, name, () -> {
-            removeAll(
-                    call,
-                    cursor,
-                    lookup.logs(
-                            call, ServiceOperation.REMOVE_CURSOR, lookup.resolveAtLeader(call, TopicName.of(name))));
+            removeAll(call, cursor, partitions(call, name));
             return true;
         });
+    }
+
+    private List<LogInfo> partitions(CallContext call, String name) throws ServiceException {
+        return lookup.logs(call, ServiceOperation.REMOVE_CURSOR, lookup.resolveAtLeader(call, TopicName.of(name)));
+    }
+
+    /** Sets a cursor in all partitions of a topic. Returns false, and does nothing, unless the updates ask for exactly that. */
+    public boolean commitInTopic(CallContext call, String topic, List<CursorUpdate> updates) throws ServiceException {
+        if (topic.isEmpty()
+                || updates.isEmpty()
+                || !IntStream.range(0, updates.size())
+                        .allMatch(number -> updates.get(number).log().equals(topic + "/" + number)
+                                && updates.get(number)
+                                        .cursor()
+                                        .equals(updates.getFirst().cursor())
+                                && !updates.get(number).isConditional())) {
+            return false;
+        }
+        return calls.run(call, ServiceOperation.MOVE_CURSOR, updates.getFirst().log(), () -> {
+            List<LogOffset> targets = new ArrayList<>();
+            for (CursorUpdate update : updates) {
+                call.authorize(ServiceOperation.MOVE_CURSOR, update.log());
+                ArgumentChecks.checkOffset(update.offset());
+                targets.add(new LogOffset(lookup.atLeader(call, update.log(), Command.ANY_LOG), update.offset()));
+            }
+            moveAll(call, updates.getFirst().cursor(), targets);
+            return true;
+        });
+    }
+
+    /** Returns the stored topic whose partitions are exactly these logs, in order. */
+    Optional<LogSeries> wholeTopic(List<LogInfo> logs) {
+        return logs.stream()
+                .findFirst()
+                .filter(first -> replica.topics().areStored() && Long.BYTES * (long) logs.size() <= entryBytes)
+                .flatMap(first -> replica.topics().of(first.name()).filter(topic -> topic.id() == first.id()))
+                .filter(topic -> topic.partitions() == logs.size()
+                        && IntStream.range(0, logs.size())
+                                .allMatch(number -> logs.get(number).name().equals(topic.partition(number))))
+                .map(topic -> new LogSeries(topic.name(), topic.id(), topic.partitions()));
+    }
+
+    /** Applies one command to all partitions. No offsets remove the cursor. */
+    void moveInTopic(CallContext call, LogSeries topic, String cursor, List<Long> offsets, boolean resetsQueue)
+            throws ServiceException {
+        Result _ = wait.forChange(
+                call, leader.apply(new Command.MoveTopicCursor(leader.nowMs(), topic, cursor, offsets, resetsQueue)));
     }
 
     void moveAll(CallContext call, String cursor, List<LogOffset> targets) throws ServiceException {
@@ -117,7 +168,7 @@ public final class CursorOperations {
                 logs.stream().map(log -> new LogOffset(log, Command.NO_CURSOR)).toList());
     }
 
-    /** The next take would create the queue again in such a partition, and deliver its finished jobs. Kafka's coordinator removes one partition at a time. */
+    /** The command line of release 0.4.0 removes a cursor from one partition after the other, so partition 0 may go first. Kafka's coordinator may name single partitions. */
     private void refusePartOfQueue(String cursor, List<LogInfo> logs) throws ServiceException {
         if (cursor.startsWith(ConsumerGroup.SHARE_PREFIX)) {
             return;
@@ -127,20 +178,46 @@ public final class CursorOperations {
         Set<String> removed = logs.stream().map(LogInfo::name).collect(Collectors.toSet());
         for (LogInfo log : logs) {
             String topic = hasQueue.test(log) ? names.topicOrLog(log.name()) : log.name();
-            if (!topic.equals(log.name())
-                    && !removed.contains(topic + "/0")
-                    && replica.find(topic + "/0").filter(hasQueue).isPresent()) {
-                throw ServiceException.refused("queue '" + cursor + "' covers all partitions of topic '" + topic
-                        + "'; remove it from the topic instead of '" + log.name() + "'");
+            if (!topic.equals(log.name()) && !removed.contains(topic + "/0") && coversTopic(topic, cursor)) {
+                throw partOfQueue(cursor, topic, log.name());
             }
         }
     }
 
-    /** Atomic for as many logs as a {@link TopicScan} reads, unless {@code limits.entry-size} is very small. */
+    /** In an older state, a take adds the queue of partition 0 to the others. */
+    boolean coversTopic(String name, String queue) {
+        return replica.topics()
+                .find(name)
+                .filter(topic -> replica.topics().areStored()
+                        ? topic.state().queues().containsKey(queue)
+                        : replica.queues().settings(topic.id(), queue).isPresent())
+                .isPresent();
+    }
+
+    static ServiceException partOfQueue(String queue, String topic, String log) {
+        return ServiceException.refused("queue '" + queue + "' covers all partitions of topic '" + topic
+                + "'; remove it from the topic instead of '" + log + "'");
+    }
+
+    /** Atomic for a stored topic, and for as many other logs as a {@link TopicScan} reads, unless {@code limits.entry-size} is very small. */
     private void applyAll(CallContext call, ServiceOperation onGroup, String cursor, List<LogOffset> targets)
             throws ServiceException {
         ArgumentChecks.checkCursorName(cursor);
         shares.authorize(call, onGroup, cursor);
+        Optional<LogSeries> topic =
+                wholeTopic(targets.stream().map(LogOffset::log).toList());
+        if (topic.isPresent()) {
+            moveInTopic(
+                    call,
+                    topic.get(),
+                    cursor,
+                    targets.stream()
+                            .map(LogOffset::offset)
+                            .filter(offset -> offset != Command.NO_CURSOR)
+                            .toList(),
+                    false);
+            return;
+        }
         int perEntry = Math.clamp(entryBytes / (MOVE_BYTES + cursor.length()), 1, TopicScan.MAX_PARTITIONS);
         for (int done = 0; done < targets.size(); done += perEntry) {
             List<Command.CursorMove> moves = targets.subList(done, Math.min(targets.size(), done + perEntry)).stream()

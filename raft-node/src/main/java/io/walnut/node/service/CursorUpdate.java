@@ -33,4 +33,8 @@ public record CursorUpdate(
         return new Command.CursorMove(
                 found.id(), cursor, expectedOffset.orElse(Command.ANY_OFFSET), target, leaseEpoch);
     }
+
+    boolean isConditional() {
+        return expectedOffset.isPresent() || leaseEpoch != Command.NO_EPOCH;
+    }
 }

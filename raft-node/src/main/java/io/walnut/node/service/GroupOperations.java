@@ -3,6 +3,7 @@ package io.walnut.node.service;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.command.QueueRequest;
@@ -36,9 +37,9 @@ public final class GroupOperations {
     /** Each worker of a group leases a cursor of its own in the empty log with this prefix and the group's name. */
     private static final String ROSTER_PREFIX = "workers/";
 
-    private static final Comparator<LogInfo> BY_PARTITION = Comparator.comparing((LogInfo log) ->
-                    TopicNames.partitionNumber(log.name()) < 0 ? log.name() : TopicNames.parent(log.name()))
-            .thenComparingLong(log -> TopicNames.partitionNumber(log.name()));
+    private static final Comparator<LogInfo> BY_PARTITION = Comparator.comparing(
+                    (LogInfo log) -> LogName.partitionNumber(log.name()) < 0 ? log.name() : LogName.parent(log.name()))
+            .thenComparingLong(log -> LogName.partitionNumber(log.name()));
 
     private final LogReplica replica;
     private final LogLeader leader;
@@ -332,6 +333,8 @@ public final class GroupOperations {
     private void moveCursorsAndQueues(CallContext call, ConsumerGroup group, List<LogOffset> targets)
             throws ServiceException {
         shares.authorize(call, ServiceOperation.SEEK_GROUP, group.name());
+        Optional<LogSeries> topic =
+                cursors.wholeTopic(targets.stream().map(LogOffset::log).toList());
         List<LogOffset> plain = new ArrayList<>();
         List<QueueRequest> resets = new ArrayList<>();
         for (LogOffset each : targets) {
@@ -344,6 +347,15 @@ public final class GroupOperations {
                 throw ServiceException.refused("queue '" + group.name() + "' has locked jobs in log '"
                         + each.log().name() + "'; stop its consumers, and wait until their locks have expired");
             }
+        }
+        if (topic.isPresent()) {
+            cursors.moveInTopic(
+                    call,
+                    topic.get(),
+                    group.name(),
+                    targets.stream().map(LogOffset::offset).toList(),
+                    true);
+            return;
         }
         queues.apply(call, resets);
         cursors.moveAll(call, group.name(), plain);

@@ -5,6 +5,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.command.QueueRequest;
@@ -201,10 +202,26 @@ public final class JobOperations {
         if (result.isPresent() || timeout.isZero()) {
             return result;
         }
-        List<LogInfo> logs = lookup.logs(
-                call, ServiceOperation.MOVE_CURSOR, lookup.resolve(call, TopicName.of(name), Consistency.COMMITTED));
-        call.reserveForWaiting(logs.size());
-        return await(call, logs, queue, count, timeout, cancelled, attempt);
+        long endNanos = environment.nanoTime() + Math.min(timeout.toNanos(), call.remainingNanos() / 4 * 3);
+        for (int watched = 0; ; ) {
+            LogSeries series = lookup.resolve(call, TopicName.of(name), Consistency.COMMITTED);
+            List<LogInfo> logs = lookup.logs(call, ServiceOperation.MOVE_CURSOR, series);
+            call.reserveForWaiting(Math.max(0, logs.size() - watched));
+            watched = logs.size();
+            BooleanSupplier resized =
+                    () -> series.count() > 0 && replica.topics().partitions(name) != series.count();
+            result = await(
+                    call,
+                    logs,
+                    queue,
+                    count,
+                    Duration.ofNanos(endNanos - environment.nanoTime()),
+                    () -> cancelled.getAsBoolean() || resized.getAsBoolean(),
+                    attempt);
+            if (result.isPresent() || !resized.getAsBoolean() || cancelled.getAsBoolean()) {
+                return result;
+            }
+        }
     }
 
     /** Makes an attempt whenever this node sees jobs in one of the logs, until one has a result or the time is up. */
@@ -270,8 +287,8 @@ public final class JobOperations {
         JobReceipt receipt = JobReceipt.parse(answer.receipt);
         Predicate<LogInfo> belongs = log -> series.count() == 0
                 ? log.id() == series.firstLogId()
-                : TopicNames.partitionNumber(log.name()) >= 0
-                        && TopicNames.parent(log.name()).equals(series.name());
+                : LogName.partitionNumber(log.name()) >= 0
+                        && LogName.parent(log.name()).equals(series.name());
         LogInfo log = replica.find(receipt.logId())
                 .filter(belongs)
                 .orElseThrow(() -> ServiceException.of(

@@ -1,6 +1,7 @@
 package io.walnut.node.service;
 
 import io.walnut.node.security.Scope;
+import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
@@ -126,8 +127,8 @@ public final class LogCatalog {
         return replica.writerEpoch(logId);
     }
 
-    /** Returns the text that a protocol has stored with a log; empty if the log is gone. */
-    public String attributes(long logId) {
+    /** Returns what protocols have stored with a log, or with the topic whose partition 0 it is. */
+    public LogAttributes attributes(long logId) {
         return replica.attributes(logId);
     }
 
@@ -149,17 +150,19 @@ public final class LogCatalog {
     }
 
     /** Creates {@code count} numbered logs, and returns the first. Only that one gets the attributes. */
-    public LogInfo create(CallContext call, String name, int count, Map<Setting, Long> settings, String attributes)
+    public LogInfo create(
+            CallContext call, String name, int count, Map<Setting, Long> settings, LogAttributes attributes)
             throws ServiceException {
         return change(call, ServiceOperation.CREATE, new LogSeries(name, Command.ANY_LOG, count), 0, () -> {
             leader.checkConfigured(settings);
             guard.checkNewPartitions(name, 0, count);
             return guard.createSeries(
-                    name, () -> add(new Command.CreateSeries(leader.nowMs(), name, count, settings, attributes)));
+                    name,
+                    () -> add(new Command.CreateSeries(leader.nowMs(), name, count, settings, encode(attributes))));
         });
     }
 
-    /** Adds logs with the settings of the first one. */
+    /** Adds partitions. */
     public void grow(CallContext call, LogSeries series, int newCount) throws ServiceException {
         LogInfo _ = change(
                 call,
@@ -171,13 +174,15 @@ public final class LogCatalog {
                     return add(new Command.GrowSeries(leader.nowMs(), series, newCount));
                 });
         try {
-            extendQueues(call, series, newCount);
+            if (!replica.topics().areStored()) {
+                extendQueues(call, series, newCount);
+            }
         } catch (ServiceException e) {
             // The topic has grown. The next take extends its queue.
         }
     }
 
-    /** Makes the jobs of new partitions count from the start. Kafka's share groups decide themselves where they begin. */
+    /** Lets the jobs of new partitions count from the start, in a state that does not store topics. Kafka's share groups decide themselves where they begin. */
     private void extendQueues(CallContext call, LogSeries old, int newCount) throws ServiceException {
         for (String cursor : replica.cursors(old.logName(0)).keySet()) {
             Optional<QueueSettings> settings = replica.queues().settings(old.firstLogId(), cursor);
@@ -197,26 +202,24 @@ public final class LogCatalog {
         }
     }
 
-    /** Changes the given settings of all logs, and replaces the attributes of the first one, apart from its settings for web hooks. */
-    public void configure(CallContext call, LogSeries series, Map<Setting, Long> changes, String attributes)
+    /** Changes the given settings of all logs, and replaces Kafka's settings. */
+    public void configure(CallContext call, LogSeries series, Map<Setting, Long> changes, LogAttributes.Kafka kafka)
             throws ServiceException {
-        configure(call, series, changes, before -> WebHook.in(before).applyTo(attributes));
+        configure(call, series, changes, before -> before.withKafka(kafka));
     }
 
-    void configure(CallContext call, LogSeries series, Map<Setting, Long> changes, UnaryOperator<String> attributes)
+    void configure(
+            CallContext call, LogSeries series, Map<Setting, Long> changes, UnaryOperator<LogAttributes> attributes)
             throws ServiceException {
         ReentrantLock lock = attributeLocks.get(Math.floorMod(series.firstLogId(), attributeLocks.size()));
         lock.lock(); // each holder waits for Raft only until append.timeout
         try {
             LogInfo _ = change(call, ServiceOperation.ALTER, series, 0, () -> {
                 leader.checkConfigured(changes);
-                String before = replica.attributes(series.firstLogId());
-                String text = attributes.apply(before);
-                if (text.length() > LogSeries.MAX_ATTRIBUTE_BYTES) {
-                    throw ServiceException.invalid("Kafka's settings and those for web hooks take " + text.length()
-                            + " bytes; expected at most " + LogSeries.MAX_ATTRIBUTE_BYTES + ", so remove some");
-                }
-                Map<Setting, Long> all = prepareWebHook(series, WebHook.in(before), WebHook.in(text), changes);
+                LogAttributes before = replica.attributes(series.firstLogId());
+                LogAttributes after = attributes.apply(before);
+                String text = encode(after);
+                Map<Setting, Long> all = prepareWebHook(series, WebHook.in(before), WebHook.in(after), changes);
                 return leader.change(new Command.ConfigureSeries(series, all, text));
             });
         } finally {
@@ -237,6 +240,38 @@ public final class LogCatalog {
             all.putIfAbsent(Setting.IDEMPOTENCY_WINDOW_MS, WebHook.IDEMPOTENCY_WINDOW.toMillis());
         }
         return all;
+    }
+
+    private static String encode(LogAttributes attributes) throws ServiceException {
+        String text = attributes.encode();
+        if (text.length() > LogSeries.MAX_ATTRIBUTE_BYTES) {
+            throw ServiceException.invalid("Kafka's settings and those for web hooks take " + text.length()
+                    + " bytes; expected at most " + LogSeries.MAX_ATTRIBUTE_BYTES + ", so remove some");
+        }
+        return text;
+    }
+
+    /** An older state keeps the answer in the attributes, where the switch finds it. */
+    void declare(CallContext call, LogSeries series, boolean isTopic) throws ServiceException {
+        if (!replica.topics().areStored()) {
+            leader.requireStateVersion(StateVersion.TOPIC_DECLARATIONS);
+            configure(call, series, Map.of(), before -> before.withDeclared(isTopic));
+        }
+        if (replica.topics().areStored()) { // the switch may have come first
+            LogInfo _ = change(
+                    call,
+                    ServiceOperation.ALTER,
+                    series,
+                    0,
+                    () -> leader.change(new Command.DeclareTopic(series, isTopic)));
+        }
+    }
+
+    void fence(CallContext call, LogSeries series, long epoch) throws ServiceException {
+        LogInfo _ = change(call, ServiceOperation.FENCE, series, 0, () -> {
+            leader.requireStateVersion(StateVersion.STORED_TOPICS);
+            return leader.change(new Command.FenceTopic(series, epoch));
+        });
     }
 
     public void delete(CallContext call, LogSeries series) throws ServiceException {

@@ -102,7 +102,7 @@ final class LogLookup {
         return log.orElseThrow(() -> logId == Command.ANY_LOG ? notFound(call, name) : ServiceException.deleted(name));
     }
 
-    private ServiceException notFound(CallContext call, String name) {
+    ServiceException notFound(CallContext call, String name) {
         int partitions = call.may(ServiceOperation.DESCRIBE, name + "/0") ? names.partitions(name) : 0;
         return partitions > 0 ? new ServiceException.IsTopic(name, partitions) : ServiceException.notFound(name);
     }

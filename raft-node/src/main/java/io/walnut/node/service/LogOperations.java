@@ -243,17 +243,21 @@ public final class LogOperations {
     /** Raises the writer epoch of a log, so that appends with a lower one fail. */
     public LogInfo fence(CallContext call, String name, long logId, long writerEpoch) throws ServiceException {
         LogInfo log = calls.run(call, ServiceOperation.FENCE, name, () -> {
-            if (writerEpoch < 1) {
-                throw ServiceException.invalid("the writer epoch is " + Long.toUnsignedString(writerEpoch)
-                        + "; expected 1 to " + Long.MAX_VALUE);
-            }
+            checkEpoch(writerEpoch);
             return change(call, name, new Command.Fence(name, logId, writerEpoch));
         });
         return name.startsWith(ServiceOperation.INTERNAL_PREFIX) ? log : requireComplete(log);
     }
 
+    static void checkEpoch(long writerEpoch) throws ServiceException {
+        if (writerEpoch < 1) {
+            throw ServiceException.invalid(
+                    "the writer epoch is " + Long.toUnsignedString(writerEpoch) + "; expected 1 to " + Long.MAX_VALUE);
+        }
+    }
+
     /** After a seal or a fence, callers expect to read all that the earlier writers have left. Clients repeat the call until they can. */
-    private LogInfo requireComplete(LogInfo log) throws ServiceException {
+    LogInfo requireComplete(LogInfo log) throws ServiceException {
         long stable = replica.stableOffset(log);
         if (stable < log.endOffset()) {
             throw new ServiceException.Plain(
@@ -307,7 +311,14 @@ public final class LogOperations {
     private LogInfo change(CallContext call, String name, Command command) throws ServiceException {
         ArgumentChecks.checkLogName(name);
         leader.requireLeader();
-        return wait.forChange(call, leader.change(command));
+        try {
+            return wait.forChange(call, leader.change(command));
+        } catch (ServiceException e) {
+            throw e.code() == Code.LOG_NOT_FOUND
+                            && lookup.notFound(call, name) instanceof ServiceException.IsTopic topic
+                    ? topic
+                    : e;
+        }
     }
 
     /** Switches to the version of the state that the settings need. A value of 0 needs none, because an older state has no other. */

@@ -2,9 +2,11 @@ package io.walnut.node.service;
 
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyIndex;
+import io.walnut.node.keys.WriteOrder;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.AccessTable;
+import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
@@ -14,11 +16,13 @@ import io.walnut.wal.logs.ProducerInfo;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.machine.Backlogs;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.logs.machine.Queues;
+import io.walnut.wal.logs.machine.Topics;
 import io.walnut.wal.logs.state.CursorState;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -73,7 +77,7 @@ public interface LogReplica {
     OptionalLong creationRequest(long logId);
 
     /** The newest record of a key. It is not {@code live} if it deletes the key, or has outlived its time to live. */
-    record KeyWrite(RecordPage.Run record, boolean live) {}
+    record KeyWrite(RecordPage.Run record, boolean live, WriteOrder order) {}
 
     /** Returns the newest record of a key, if it has one. */
     Optional<KeyWrite> newestWrite(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException;
@@ -90,8 +94,8 @@ public interface LogReplica {
     /** See {@link LogStateMachine#keyWriteCount}. */
     long keyWriteCount();
 
-    /** See {@link LogStateMachine#isRepeat}. */
-    boolean isRepeat(KeyChecks.Idempotency key, long nowMs);
+    /** See {@link LogStateMachine#firstAppend}. */
+    Optional<FirstAppend> firstAppend(KeyChecks.Idempotency key, long nowMs);
 
     /** See {@link LogStateMachine#idempotencyLog}. */
     Optional<LogInfo> idempotencyLog();
@@ -108,6 +112,9 @@ public interface LogReplica {
     /** Returns a view of the queues. Do not keep it, because a snapshot may replace the index. */
     Queues queues();
 
+    /** Returns a view of the topics. Do not keep it, because a snapshot may replace the index. */
+    Topics topics();
+
     /** Returns the writer epoch of a log; 0 if the log is gone. */
     long writerEpoch(long logId);
 
@@ -118,7 +125,7 @@ public interface LogReplica {
     LogSettings settings(long logId);
 
     /** See {@link LogStateMachine#attributes}. */
-    String attributes(long logId);
+    LogAttributes attributes(long logId);
 
     /** See {@link LogStateMachine#producer}. */
     Optional<ProducerPosition> producer(long logId, long producerId);

@@ -56,15 +56,52 @@ public record NewBatch(
      * @param conditionKey the newest record of this key must be at {@code keyOffset}
      * @param keyOffset an offset, or {@link KeyChecks#ABSENT}
      * @param anyRecords whether a repeat may have other records, as the second delivery of a web hook has another signature
+     * @param keyLog the partition in which {@code keyOffset} was seen, if the caller has named it
      */
     public record Keys(
-            @Nullable String idempotencyKey, @Nullable ByteBuffer conditionKey, long keyOffset, boolean anyRecords) {
+            @Nullable String idempotencyKey,
+            @Nullable ByteBuffer conditionKey,
+            long keyOffset,
+            boolean anyRecords,
+            @Nullable String keyLog,
+            @Nullable TopicPart topic) {
         public static final Keys NONE = new Keys(null, null, KeyChecks.ABSENT);
 
         public Keys(@Nullable String idempotencyKey, @Nullable ByteBuffer conditionKey, long keyOffset) {
             this(idempotencyKey, conditionKey, keyOffset, false);
         }
+
+        public Keys(
+                @Nullable String idempotencyKey,
+                @Nullable ByteBuffer conditionKey,
+                long keyOffset,
+                boolean anyRecords) {
+            this(idempotencyKey, conditionKey, keyOffset, anyRecords, null, null);
+        }
+
+        public Keys withKeyLog(@Nullable String log) {
+            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, log, topic);
+        }
+
+        public Keys withTopic(@Nullable TopicPart part) {
+            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, keyLog, part);
+        }
+
+        public Keys withoutCondition() {
+            return new Keys(idempotencyKey, null, KeyChecks.ABSENT, anyRecords, null, topic);
+        }
     }
+
+    /**
+     * Marks a batch as a part of what was appended through the name of its topic. Its writer epoch and keys then apply to the whole topic.
+     *
+     * @param copies how many of its last records are copies of deletes
+     * @param key what the routing has found out about the idempotency key
+     */
+    public record TopicPart(int copies, @Nullable RoutedKey key) {}
+
+    /** The content hash of all parts together, and the other fields of {@link KeyChecks.TopicKey}. */
+    public record RoutedKey(long contentHash, long placement, boolean repeat) {}
 
     public NewBatch withKeys(Keys newKeys) {
         return new NewBatch(
@@ -131,6 +168,11 @@ public record NewBatch(
         public Stamp(long producerId, int epoch, long sequence, OptionalLong beganAt) {
             this(producerId, epoch, sequence, beganAt, false);
         }
+    }
+
+    /** Such a batch gets an entry of its own, because records of one entry have no order among partitions. */
+    boolean hasConditionOnTopic() {
+        return keys.conditionKey != null && keys.topic != null;
     }
 
     int sizeBytes() {

@@ -2,14 +2,12 @@ package io.walnut.node.service;
 
 import io.walnut.node.security.Caller;
 import io.walnut.node.security.Permission;
-import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Refuses changes of single logs that would hide records from the readers of a topic. Used at the leader. Thread-safe. */
@@ -30,9 +28,9 @@ final class PartitionGuard {
     /** Submits the creation of a log, unless it would leave a hole in a topic, or both a log {@code x} and a log {@code x/0}. */
     <T> CompletableFuture<T> createLog(Caller caller, String name, CallRunner.Work<CompletableFuture<T>> submit)
             throws ServiceException {
-        int number = TopicNames.partitionNumber(name);
+        int number = LogName.partitionNumber(name);
         if (number >= 0 && replica.find(name).isEmpty()) {
-            String parent = TopicNames.parent(name);
+            String parent = LogName.parent(name);
             checkNoHole(parent, number);
             checkHidesNoTopic(name);
             if (replica.find(parent).isEmpty()) {
@@ -42,7 +40,7 @@ final class PartitionGuard {
         String topic = name.endsWith(FIRST) ? name.substring(0, name.length() - FIRST.length()) : name;
         // Hierarchies such as account/7 and account/7/0 are no topics.
         boolean harmless =
-                TopicNames.partitionNumber(topic) >= 0 || replica.find(name).isPresent();
+                LogName.partitionNumber(topic) >= 0 || replica.find(name).isPresent();
         String rival = topic.equals(name) ? name + FIRST : topic;
         return create(name, harmless ? null : rival, submit);
     }
@@ -132,11 +130,11 @@ final class PartitionGuard {
      */
     void checkDeletion(Caller caller, String name, boolean force) throws ServiceException {
         checkNoGain(caller, "deleting '" + name + "'", name, 0);
-        int number = TopicNames.partitionNumber(name);
-        if (number < 0 || !isTopic(TopicNames.parent(name))) {
+        int number = LogName.partitionNumber(name);
+        if (number < 0 || !isDeclared(LogName.parent(name))) {
             return;
         }
-        String topic = TopicNames.parent(name);
+        String topic = LogName.parent(name);
         int last = names.count(topic) - 1;
         if (number < last || (number == last && last > 0 && !force)) {
             throw ServiceException.refused("log '" + name + "' is a partition of '" + topic
@@ -147,7 +145,7 @@ final class PartitionGuard {
 
     /** Throws if a series may be unrelated logs that merely have numbers, such as {@code account/0} and {@code account/1}. */
     void checkDeletion(LogSeries series) throws ServiceException {
-        if (series.count() > 0 && !isDeclared(series.name()) && (series.count() == 1 || !isTopic(series.name()))) {
+        if (series.count() > 0 && !isDeclared(series.name())) {
             throw ServiceException.refused(
                     "the logs '" + series.logName(0) + "' to '" + series.logName(series.count() - 1)
                             + "' may not have been created as a topic; to delete all of them, run 'walnut log rm "
@@ -156,31 +154,10 @@ final class PartitionGuard {
         }
     }
 
-    /** Returns whether partition 0 has the attributes of a topic. Any log can have settings for web hooks, which take a line each. */
     private boolean isDeclared(String topic) {
-        String attributes = replica.find(topic + FIRST)
-                .map(first -> replica.attributes(first.id()))
-                .orElse("");
-        return attributes.lines().count() > WebHook.in(attributes).values().size();
-    }
-
-    /** A topic of state version 3 may have no attributes. Its logs then have the ids and the time that one command gives them. */
-    private boolean isTopic(String name) {
-        LogInfo first = replica.find(name + FIRST).orElse(null);
-        if (first == null) {
-            return false;
-        }
-        return isDeclared(name)
-                || (replica.creationRequest(first.id()).isEmpty()
-                        && partitions(name)
-                                .allMatch(log -> log.createdMs() == first.createdMs()
-                                        && log.name().equals(name + "/" + (log.id() - first.id()))));
-    }
-
-    private Stream<LogInfo> partitions(String topic) {
-        return IntStream.iterate(0, number -> number + 1)
-                .mapToObj(number -> replica.find(topic + "/" + number))
-                .takeWhile(Optional::isPresent)
-                .map(Optional::orElseThrow);
+        return replica.topics()
+                .find(topic)
+                .filter(found -> found.state().declared())
+                .isPresent();
     }
 }

@@ -2,10 +2,14 @@ package io.walnut.node.service;
 
 import com.google.common.collect.Lists;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.TopicInfo;
+import io.walnut.wal.logs.TopicState;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.gaps.OffsetRanges;
@@ -17,7 +21,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Creates, describes, moves and deletes queues. A queue of a topic is one in each partition, and partition 0 has the settings for those that
+ * Creates, describes, moves and deletes queues. A queue of a topic is one in each partition, including those that
  * are added later. {@link JobOperations} uses queues. Thread-safe; the methods block.
  */
 public final class QueueOperations {
@@ -103,11 +107,17 @@ public final class QueueOperations {
             ArgumentChecks.checkCursorName(queue);
             shares.authorize(call, ServiceOperation.CONFIGURE_QUEUE, queue);
             LogSeries series = lookup.resolveAtLeader(call, TopicName.of(name));
-            if (queue.startsWith(ConsumerGroup.KAFKA_PREFIX) || series.count() > TopicScan.MAX_PARTITIONS) {
+            Optional<TopicInfo> topic = series.count() > 0 && replica.topics().areStored()
+                    ? replica.topics().find(name)
+                    : Optional.empty();
+            Optional<QueueSettings> ofTopic =
+                    topic.map(found -> found.state().queues().get(queue));
+            boolean tooWide = series.count() > TopicState.MAX_QUEUE_PARTITIONS && ofTopic.isEmpty();
+            if (queue.startsWith(ConsumerGroup.KAFKA_PREFIX) || tooWide) {
                 throw ServiceException.invalid(
-                        series.count() > TopicScan.MAX_PARTITIONS
+                        tooWide
                                 ? "topic '" + name + "' has " + series.count()
-                                        + " partitions; a queue can have at most " + TopicScan.MAX_PARTITIONS
+                                        + " partitions; a queue can have at most " + TopicState.MAX_QUEUE_PARTITIONS
                                 : "the names that begin with " + ConsumerGroup.KAFKA_PREFIX
                                         + " belong to Kafka's consumer groups; choose another one");
             }
@@ -122,7 +132,7 @@ public final class QueueOperations {
             for (LogOffset each : starts) {
                 LogLookup.checkWithin(each.log(), each.offset());
             }
-            Optional<QueueSettings> old = replica.queues().settings(series.firstLogId(), queue);
+            Optional<QueueSettings> old = ofTopic.or(() -> replica.queues().settings(series.firstLogId(), queue));
             QueueSettings settings = changes.applyTo(
                     old.orElse(QueueSettings.DEFAULT),
                     old.map(QueueSettings::deadLetterLog).orElse(name + DEAD_LETTER_SUFFIX));
@@ -131,21 +141,31 @@ public final class QueueOperations {
                 authorizeOtherPartitions(call, series);
                 prepareDeadLetters(call, settings.deadLetterLog(), starts);
             }
-            // Partitions that were added since the queue was created have only new jobs.
-            apply(
-                    call,
-                    starts.stream()
-                            .<QueueRequest>map(each -> new QueueRequest.Configure(
-                                    each.log().id(), queue, settings, old.isPresent() ? 0 : each.offset()))
-                            .toList());
+            if (topic.isPresent()) {
+                List<Long> offsets = ofTopic.isPresent()
+                        ? List.of()
+                        : starts.stream().map(LogOffset::offset).toList();
+                Result _ = wait.forChange(
+                        call,
+                        leader.apply(
+                                new Command.ConfigureTopicQueue(leader.nowMs(), series, queue, settings, offsets)));
+            } else {
+                // In an older state, the partitions that were added since the queue was created have only new jobs.
+                apply(
+                        call,
+                        starts.stream()
+                                .<QueueRequest>map(each -> new QueueRequest.Configure(
+                                        each.log().id(), queue, settings, old.isPresent() ? 0 : each.offset()))
+                                .toList());
+            }
             return statuses(starts.stream().map(LogOffset::log).toList(), queue);
         });
     }
 
     /** The other partitions get the settings of a queue in partition 0, so their records can end up in its dead-letter log. */
     private void authorizeOtherPartitions(CallContext call, LogSeries series) throws ServiceException {
-        if (series.count() == 0 && TopicNames.partitionNumber(series.name()) == 0) {
-            String topic = TopicNames.parent(series.name());
+        if (series.count() == 0 && LogName.partitionNumber(series.name()) == 0) {
+            String topic = LogName.parent(series.name());
             for (int number = 1, count = names.partitions(topic); number < count; number++) {
                 call.authorize(ServiceOperation.READ, topic + "/" + number);
             }
@@ -185,7 +205,7 @@ public final class QueueOperations {
         return replica.queues().offset(log.id(), queue).orElse(0L);
     }
 
-    /** Returns the logs of a queue for a take at the leader, after it has been extended to new partitions. */
+    /** Returns the logs of a queue for a take at the leader. In an older state, it first adds the queue to new partitions. */
     List<LogInfo> open(CallContext call, String name, String queue) throws ServiceException {
         ArgumentChecks.checkCursorName(queue);
         shares.authorize(call, ServiceOperation.MOVE_CURSOR, queue);
@@ -195,6 +215,10 @@ public final class QueueOperations {
         if (settings(found.getFirst(), queue).isEmpty()) {
             lookup.catchUp(call, "does not know queue '" + queue + "'");
         }
+        if (replica.topics().areStored()) {
+            requireInAll(name, queue, found);
+            return found;
+        }
         QueueSettings settings = settings(found.getFirst(), queue).orElseThrow(() -> notFound(name, queue));
         apply(
                 call,
@@ -203,6 +227,23 @@ public final class QueueOperations {
                         .<QueueRequest>map(log -> new QueueRequest.Configure(log.id(), queue, settings, 0))
                         .toList());
         return found;
+    }
+
+    private void requireInAll(String name, String queue, List<LogInfo> all) throws ServiceException {
+        long having =
+                all.stream().filter(log -> settings(log, queue).isPresent()).count();
+        if (having < all.size()) {
+            throw having == 0
+                    ? notFound(name, queue)
+                    : ServiceException.rejected(new Result.Rejection(
+                            Result.Reason.QUEUE_NOT_FOUND,
+                            "only " + having + " of the " + all.size() + " partitions of '" + name
+                                    + "' have the queue '" + queue
+                                    + "'; name one of those, or create the queue for the topic",
+                            0,
+                            0,
+                            0));
+        }
     }
 
     /** Returns the queue in each log that has it. May read index files. */
@@ -242,6 +283,14 @@ public final class QueueOperations {
                     .toList();
             if (found.isEmpty()) {
                 throw notFound(name, queue);
+            }
+            String topic = names.topicOrLog(name);
+            if (!queue.startsWith(ConsumerGroup.SHARE_PREFIX)
+                    && replica.topics().areStored()
+                    && names.partitions(topic) > found.size()
+                    && !topic.equals(name)
+                    && cursors.coversTopic(topic, queue)) {
+                throw CursorOperations.partOfQueue(queue, topic, name);
             }
             cursors.removeAll(call, queue, found);
             return true;

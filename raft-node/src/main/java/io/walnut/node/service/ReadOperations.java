@@ -1,10 +1,13 @@
 package io.walnut.node.service;
 
+import com.google.common.primitives.Longs;
 import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.TopicInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import java.nio.ByteBuffer;
@@ -20,6 +23,8 @@ import org.jspecify.annotations.Nullable;
  * these operations. Thread-safe.
  */
 public final class ReadOperations {
+    private static final Duration MAX_GROWTH_WAIT = Duration.ofSeconds(5);
+
     private final LogReplica replica;
     private final LogLookup lookup;
     private final CallRunner calls;
@@ -191,6 +196,20 @@ public final class ReadOperations {
     /** Starts to watch logs. The caller should then look at them once more before it waits. */
     public LogWatch watch(List<LogInfo> logs) {
         return tails.watch(logs.stream().map(LogInfo::id).toList());
+    }
+
+    /** Waits while a topic has this many partitions, for at most five seconds. The caller has been allowed to count them. */
+    public void awaitGrowth(CallContext call, String topic, int partitions, Duration timeout) throws ServiceException {
+        Environment environment = replica.environment();
+        long endNanos = environment.nanoTime()
+                + Longs.min(timeout.toNanos(), MAX_GROWTH_WAIT.toNanos(), call.remainingNanos() / 2);
+        call.reserveForWaiting(1);
+        try (LogWatch first = tails.watch(
+                replica.topics().find(topic).stream().map(TopicInfo::id).toList())) {
+            while (replica.topics().partitions(topic) == partitions && environment.nanoTime() - endNanos < 0) {
+                boolean _ = first.awaitChange(Duration.ofNanos(endNanos - environment.nanoTime()));
+            }
+        }
     }
 
     /** A record's offset, and its own time or else that of its batch. */

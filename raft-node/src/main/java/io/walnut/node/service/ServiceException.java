@@ -400,6 +400,8 @@ public abstract sealed class ServiceException extends Exception {
                     TRANSACTION_LIMIT,
                     SETTINGS_CONFLICT,
                     TOO_MANY_PRODUCERS,
+                    TOPIC_CONFLICT,
+                    ROUTE_CHANGED,
                     QUEUE_CONFLICT -> "";
         };
     }
@@ -422,7 +424,12 @@ public abstract sealed class ServiceException extends Exception {
             case IDEMPOTENCY_CONFLICT -> Code.IDEMPOTENCY_CONFLICT;
             case STALE_LOOKUP, TOO_MANY_KEYS -> Code.OVERLOADED;
             case SERIES_CHANGED -> Code.UNAVAILABLE;
-            case UNKNOWN_TRANSACTION, TRANSACTION_STATE, TRANSACTION_LIMIT, QUEUE_CONFLICT -> Code.REFUSED;
+            case UNKNOWN_TRANSACTION,
+                    TRANSACTION_STATE,
+                    TRANSACTION_LIMIT,
+                    QUEUE_CONFLICT,
+                    TOPIC_CONFLICT,
+                    ROUTE_CHANGED -> Code.REFUSED;
             case QUEUE_NOT_FOUND -> Code.QUEUE_NOT_FOUND;
             case LOCK_LOST -> Code.LOCK_LOST;
         };

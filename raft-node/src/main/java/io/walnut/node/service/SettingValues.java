@@ -4,7 +4,6 @@ import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.command.LogSeries;
-import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
@@ -34,28 +33,7 @@ public final class SettingValues {
     }
 
     static Map<Setting, Long> of(LogSettings retention, LogPolicy policy) {
-        Map<Setting, Long> values = new EnumMap<>(Setting.class);
-        for (Setting setting : Setting.values()) {
-            values.put(
-                    setting,
-                    switch (setting) {
-                        case MAX_AGE_MS -> retention.maxAgeMs();
-                        case MAX_RECORDS -> retention.maxRecords();
-                        case MAX_BYTES -> retention.maxBytes();
-                        case IDLE_SEAL_MS -> retention.idleSealMs();
-                        case COMPACT_BY_KEY -> policy.compactByKey() ? 1L : 0L;
-                        case KEEP_DELETES_MS -> policy.keepDeletesMs();
-                        case COMPRESSION -> policy.codec();
-                        case MAX_RECORD_BYTES -> policy.maxRecordBytes();
-                        case MAX_BYTES_PER_SECOND -> policy.maxBytesPerSecond();
-                        case MAX_APPENDS_PER_SECOND -> policy.maxAppendsPerSecond();
-                        case MIN_COMPACTION_LAG_MS -> policy.minCompactionLagMs();
-                        case KEEP_LOCAL_MS -> policy.keepLocalMs();
-                        case KEEP_LOCAL_BYTES -> policy.keepLocalBytes();
-                        case IDEMPOTENCY_WINDOW_MS -> policy.idempotencyWindowMs();
-                    });
-        }
-        return values;
+        return policy.values(retention);
     }
 
     /**

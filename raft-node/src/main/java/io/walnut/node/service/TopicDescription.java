@@ -16,6 +16,8 @@ public record TopicDescription(
         long bytes,
         SettingValues.OfTopic settings,
         WebHook webHook,
-        SortedMap<String, Long> lagByGroup) {
+        SortedMap<String, Long> lagByGroup,
+        boolean declared,
+        long writerEpoch) {
     public static final int MAX_LOGS = 1_000;
 }

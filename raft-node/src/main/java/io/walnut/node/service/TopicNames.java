@@ -1,10 +1,9 @@
 package io.walnut.node.service;
 
 import io.walnut.node.security.TopicView;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.LogSeries;
-import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Decides what a name stands for, for all protocols. The topic {@code orders} consists of the logs {@code orders/0}, {@code orders/1} and
@@ -12,48 +11,15 @@ import java.util.concurrent.ConcurrentHashMap;
  * Thread-safe; no method blocks.
  */
 public final class TopicNames implements TopicView {
-    /** A topic with up to this many partitions is counted each time. */
-    private static final int SMALL = 32;
-
-    private static final int MAX_CACHED = 10_000;
-
-    private record Count(long catalogVersion, int partitions) {}
-
     private final LogReplica replica;
-    private final Map<String, Count> large = new ConcurrentHashMap<>();
 
     TopicNames(LogReplica replica) {
         this.replica = replica;
     }
 
-    /** Returns the number after the last slash of a name, or -1 if no partition can have that name. */
-    public static int partitionNumber(String log) {
-        return TopicView.partitionNumber(log);
-    }
-
-    /** Returns a name that has a {@link #partitionNumber} without that number. */
-    public static String parent(String log) {
-        return log.substring(0, log.lastIndexOf('/'));
-    }
-
-    /** Counts the logs {@code name/0}, {@code name/1} and so on, even if there is also a log {@code name}. */
+    /** Counts the partitions of a name, even if there is also a log of that name. */
     public int count(String name) {
-        long version = replica.catalogVersion();
-        int count = 0;
-        while (count < LogSeries.MAX_LOGS && exists(name + "/" + count)) {
-            count++;
-            Count known = count == SMALL ? large.get(name) : null;
-            if (known != null && known.catalogVersion == version) {
-                return known.partitions;
-            }
-        }
-        if (count >= SMALL) {
-            if (large.size() >= MAX_CACHED) {
-                large.clear();
-            }
-            large.put(name, new Count(version, count));
-        }
-        return count;
+        return replica.topics().partitions(name);
     }
 
     /** Returns the log of a name, as a series without numbers, or else its partitions. Only earlier releases could create both. */
@@ -69,8 +35,8 @@ public final class TopicNames implements TopicView {
 
     /** Returns the name that {@link #resolve} turns into a series with this log: that of its topic, or else its own. */
     public String topicOrLog(String log) {
-        int number = partitionNumber(log);
-        return number >= 0 && number < partitions(parent(log)) ? parent(log) : log;
+        int number = LogName.partitionNumber(log);
+        return number >= 0 && number < partitions(LogName.parent(log)) ? LogName.parent(log) : log;
     }
 
     @Override
@@ -80,11 +46,11 @@ public final class TopicNames implements TopicView {
 
     @Override
     public Optional<String> governingTopic(String log) {
-        int number = partitionNumber(log);
+        int number = LogName.partitionNumber(log);
         if (number < 0) {
             return Optional.empty();
         }
-        String topic = parent(log);
+        String topic = LogName.parent(log);
         // Filling a gap would turn the plain logs behind it into partitions, and give the caller access to them.
         boolean governed = exists(log)
                 ? number < partitions(topic)

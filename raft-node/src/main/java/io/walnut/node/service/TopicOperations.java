@@ -1,8 +1,11 @@
 package io.walnut.node.service;
 
+import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.TopicInfo;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.state.CursorState;
 import java.util.ArrayList;
@@ -10,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Function;
@@ -22,6 +26,8 @@ import java.util.stream.IntStream;
  * {@link TopicRouter} appends and gets records, and {@link TopicScan} reads them. Thread-safe.
  */
 public final class TopicOperations {
+    private static final int LOGS_PER_PAGE = 5_000;
+
     private final LogReplica replica;
     private final LogLeader leader;
     private final LogCatalog catalog;
@@ -64,19 +70,22 @@ public final class TopicOperations {
         ArgumentChecks.checkLogName(name);
         LogOperations.checkSettings(settings);
         checkCount(count, 1);
-        String origin = "walnut.request=" + Long.toHexString(requestId) + "\n";
+
         try {
             LogInfo _ = catalog.create(
                     call,
                     name,
                     count,
                     settings,
-                    catalog.stateVersion() >= StateVersion.TOPIC_DECLARATIONS ? origin : "");
+                    catalog.stateVersion() >= StateVersion.TOPIC_DECLARATIONS
+                            ? LogAttributes.NONE.withRequestId(requestId)
+                            : LogAttributes.NONE);
         } catch (ServiceException e) {
             boolean repeated = e.code() == ServiceException.Code.LOG_EXISTS
                     && requestId != 0
                     && catalog.find(first(name))
-                            .filter(log -> catalog.attributes(log.id()).contains(origin))
+                            .filter(log ->
+                                    catalog.attributes(log.id()).requestId().equals(OptionalLong.of(requestId)))
                             .isPresent();
             if (!repeated) {
                 throw e;
@@ -145,7 +154,16 @@ public final class TopicOperations {
                 bytes,
                 catalog.settings(series),
                 WebHook.in(replica.attributes(series.firstLogId())),
-                lag);
+                lag,
+                series.count() > 0
+                        && replica.topics()
+                                .find(series.name())
+                                .filter(topic -> topic.state().declared())
+                                .isPresent(),
+                all.stream()
+                        .mapToLong(log -> replica.writerEpoch(log.id()))
+                        .min()
+                        .orElse(0));
     }
 
     /**
@@ -200,7 +218,7 @@ public final class TopicOperations {
         catalog.configure(call, series, logs.supported(settings), checked::applyTo);
     }
 
-    /** Adds partitions with the settings of partition 0, until the topic has {@code count}. Succeeds if it has that many already. */
+    /** Adds partitions, until the topic has {@code count}. Succeeds if it has that many already. */
     public void grow(CallContext call, TopicName name, int count) throws ServiceException {
         // Only the new partitions need the permission to create them, which an ACL gives with 'alter'.
         boolean seesTopic = call.may(ServiceOperation.DESCRIBE, first(name.name()))
@@ -217,6 +235,47 @@ public final class TopicOperations {
         if (count > series.count()) {
             catalog.grow(call, series, count);
         }
+    }
+
+    /** Raises the writer epoch of a log, or of all partitions at once. */
+    public void fence(CallContext call, TopicName name, long epoch) throws ServiceException {
+        LogSeries series = findAtLeader(call, ServiceOperation.FENCE, name);
+        if (series.count() == 0) {
+            LogInfo _ = logs.fence(call, series.name(), series.firstLogId(), epoch);
+            return;
+        }
+        LogOperations.checkEpoch(epoch);
+        catalog.fence(call, series, epoch);
+        for (LogInfo log : lookup.logs(call, ServiceOperation.FENCE, series)) {
+            LogInfo _ = logs.requireComplete(log);
+        }
+    }
+
+    /** Says whether numbered logs are a topic. Otherwise they can have gaps and be deleted one by one, and share no settings or writer epoch. */
+    public void declare(CallContext call, String name, boolean isTopic) throws ServiceException {
+        LogSeries series = findAtLeader(call, ServiceOperation.ALTER, new TopicName(name, true, Command.ANY_LOG));
+        if (series.count() == 0) {
+            throw ServiceException.refused("'" + name + "' is a single log, and there is no log '" + first(name)
+                    + "'; expected numbered logs");
+        }
+        requireOrdinary(series);
+        catalog.declare(call, series, isTopic);
+    }
+
+    /** A part of {@link #numbered}. */
+    public record Numbered(List<TopicInfo> topics, Optional<String> nextAfter) {}
+
+    /** Lists the names that have a log {@code NAME/0}. Before the state stores topics, it shows what the switch would store. */
+    public Numbered numbered(CallContext call, String after) throws ServiceException {
+        return calls.run(call, ServiceOperation.LIST, "", () -> {
+            lookup.barrier(call, Consistency.LINEARIZABLE);
+            List<String> next = new ArrayList<>();
+            List<TopicInfo> found = replica.topics().preview(after, LOGS_PER_PAGE, next::add).stream()
+                    .filter(topic -> !topic.partition(0).startsWith(ServiceOperation.INTERNAL_PREFIX)
+                            && call.may(ServiceOperation.DESCRIBE, topic.partition(0)))
+                    .toList();
+            return new Numbered(found, next.stream().findFirst());
+        });
     }
 
     private static void checkCount(int count, int min) throws ServiceException {

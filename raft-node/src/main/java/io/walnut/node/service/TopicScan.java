@@ -24,9 +24,6 @@ public final class TopicScan implements AutoCloseable {
     /** A position has an offset for each partition, and must fit into a URL or a header. */
     public static final int MAX_PARTITIONS = 1_000;
 
-    /** No event announces a new partition. */
-    private static final Duration CHECK_SIZE_EVERY = Duration.ofSeconds(1);
-
     private final LogReplica replica;
     private final ReadOperations reads;
     private final CallContext call;
@@ -144,8 +141,7 @@ public final class TopicScan implements AutoCloseable {
             } else if (cancelled.getAsBoolean()) { // checked last, because a wait for a lock consumes an unpark
                 return false;
             } else {
-                boolean _ = watch.awaitChange(
-                        Duration.ofNanos(isTopic() ? Math.min(leftNanos, CHECK_SIZE_EVERY.toNanos()) : leftNanos));
+                boolean _ = watch.awaitChange(Duration.ofNanos(leftNanos));
             }
         }
         return true;

@@ -1,21 +1,23 @@
 package io.walnut.node.service;
 
 import io.walnut.text.Printable;
+import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.StateVersion;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
  * How a log or a topic turns a web hook into a record. Each setting is a list, separated by commas. The settings are stored in the
- * attributes of the first log, as lines of the form {@code walnut.webhook_key=json:/id}.
+ * {@link LogAttributes}.
  *
  * @param values in a change, an empty value removes the setting
  */
@@ -32,7 +34,6 @@ public record WebHook(Map<Field, String> values) {
     /** Stripe and PayPal repeat a delivery for three days, which is longer than the default window of a log. */
     static final Duration IDEMPOTENCY_WINDOW = Duration.ofDays(7);
 
-    private static final String LINE_PREFIX = "walnut.webhook_";
     private static final int MAX_LENGTH = 512;
     private static final Pattern HEADER_NAME = Pattern.compile("[a-z0-9][a-z0-9._-]*");
     private static final Pattern POINTER = Pattern.compile("(/[ -~&&[^/]]*+)++");
@@ -192,36 +193,20 @@ public record WebHook(Map<Field, String> values) {
         return item.toLowerCase(Locale.ROOT);
     }
 
-    static WebHook in(String attributes) {
-        if (!attributes.contains(LINE_PREFIX)) {
-            return NONE;
-        }
+    static WebHook in(LogAttributes attributes) {
         Map<Field, String> values = new EnumMap<>(Field.class);
         for (Field field : Field.values()) {
-            String start = linePrefix(field);
-            attributes
-                    .lines()
-                    .filter(line -> line.startsWith(start))
-                    .forEach(line -> values.put(field, line.substring(start.length())));
+            Optional.ofNullable(attributes.webHook().get(field.toString()))
+                    .ifPresent(value -> values.put(field, value));
         }
         return new WebHook(values);
     }
 
     /** Returns attributes in which these settings replace those of the same names. */
-    String applyTo(String attributes) {
-        return Stream.concat(
-                        attributes
-                                .lines()
-                                .filter(line -> values.keySet().stream()
-                                        .noneMatch(field -> line.startsWith(linePrefix(field)))),
-                        Stream.of(Field.values())
-                                .filter(field -> !get(field).isEmpty())
-                                .map(field -> linePrefix(field) + get(field)))
-                .map(line -> line + "\n")
-                .collect(Collectors.joining());
-    }
-
-    private static String linePrefix(Field field) {
-        return "walnut." + field + "=";
+    LogAttributes applyTo(LogAttributes attributes) {
+        Map<String, String> changed = new HashMap<>(attributes.webHook());
+        values.forEach((field, value) -> changed.put(field.toString(), value));
+        changed.values().removeIf(String::isEmpty);
+        return attributes.withWebHook(changed);
     }
 }

@@ -92,6 +92,7 @@ paths:
         - $ref: "#/components/parameters/idempotencyKey"
         - $ref: "#/components/parameters/expectedOffset"
         - $ref: "#/components/parameters/expectedKeyOffset"
+        - $ref: "#/components/parameters/expectedKeyLog"
         - $ref: "#/components/parameters/writerEpoch"
         - $ref: "#/components/parameters/traceparent"
       requestBody:
@@ -151,6 +152,7 @@ paths:
         - $ref: "#/components/parameters/idempotencyKey"
         - $ref: "#/components/parameters/expectedOffset"
         - $ref: "#/components/parameters/expectedKeyOffset"
+        - $ref: "#/components/parameters/expectedKeyLog"
         - $ref: "#/components/parameters/writerEpoch"
         - $ref: "#/components/parameters/traceparent"
       requestBody:
@@ -401,6 +403,11 @@ components:
       in: header
       schema: {type: string, pattern: "^([0-9]+|absent)$"}
       description: Append only if the newest record of the parameter `key` has this offset, or if that key is absent.
+    expectedKeyLog:
+      name: Walnut-Expected-Key-Log
+      in: header
+      schema: {type: string}
+      description: For a topic, the partition in which the key must have that offset. It is the field `log` of the record.
     writerEpoch:
       name: Walnut-Writer-Epoch
       in: header

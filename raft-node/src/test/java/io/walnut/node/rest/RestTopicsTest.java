@@ -208,18 +208,28 @@ class RestTopicsTest {
     }
 
     @Test
-    void anOffsetThatCouldBeOfSeveralPartitionsIsNoCondition() throws Exception {
+    void anOffsetThatTheKeyHasHadInTwoPartitionsNeedsItsPartitionOrAnotherGet() throws Exception {
         create("moved", "{'partitions': 2, 'compact_by_key': true}");
         int home = PartitionedLog.partitionOf(bytes("k"), 2);
         walnut.append("moved/" + (1 - home), Record.of(bytes("k"), bytes("seen at offset 0")));
+        var stale = AppendCondition.keyUnchanged(
+                bytes("k"), walnut.partitioned("moved").get(bytes("k")));
         walnut.append("moved/" + home, Record.of(bytes("k"), bytes("also at offset 0")));
+        for (int attempt = 0; attempt < 2; attempt++) {
+            assertThatThrownBy(() -> walnut.append("moved", stale, Record.of(bytes("k"), bytes("stale"))))
+                    .isInstanceOf(WalnutException.KeyMismatch.class);
+            node.post(
+                            "records/moved?key=k",
+                            "stale",
+                            "Walnut-Expected-Key-Offset",
+                            "0",
+                            "Walnut-Expected-Key-Log",
+                            "moved/" + (1 - home))
+                    .expect(412, "key_mismatch");
+        }
         node.post("records/moved?key=k", "stale", "Walnut-Expected-Key-Offset", "0")
-                .expect(409, "refused");
-        assertThatThrownBy(() -> walnut.append(
-                        "moved", AppendCondition.keyAt(bytes("k"), 0), Record.of(bytes("k"), bytes("stale"))))
-                .hasMessageContaining("ambiguous");
-        node.post("records/moved/" + home + "?key=k", "1", "Walnut-Expected-Key-Offset", "0")
-                .expect(200);
+                .expect(412, "key_mismatch");
+        node.post("records/moved?key=k", "1", "Walnut-Expected-Key-Offset", "0").expect(200);
         node.post("records/moved?key=k", "2", "Walnut-Expected-Key-Offset", "1").expect(200);
         node.post("records/moved", "keyless", "Walnut-Expected-Offset", "1").expect(400, "invalid_argument");
     }

@@ -31,6 +31,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -105,6 +106,7 @@ class KeyCompactionTest {
             try {
                 new KeyCompaction(
                                 pages,
+                                (_, _) -> Set.of(),
                                 command -> {
                                     if (commands.size() - before == mostCommands) {
                                         throw new CancellationException();
@@ -498,6 +500,7 @@ class KeyCompactionTest {
         log.append(List.of(keyed(1), keyed(1), keyed(2), keyed(2)), 0);
         var compaction = new KeyCompaction(
                 log.pages,
+                (_, _) -> Set.of(),
                 command -> {
                     log.apply(command);
                     log.apply(

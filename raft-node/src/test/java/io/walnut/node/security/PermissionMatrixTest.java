@@ -94,6 +94,9 @@ class PermissionMatrixTest {
             AlterTopic           | alter    | topic {name: '%s'}
             AlterTopic           | alter    | topic {name: '%s' partitions_first: true}
             GrowTopic            | create   | topic {name: '%s'} partitions: 3
+            FenceTopic           | append   | topic {name: '%s'}
+            DeclareTopic         | alter    | name: '%s'
+            ListNumbered         | some     |
             TrimTopic            | trim     | topic {name: '%s'}
             DeleteTopic          | delete   | topic {name: '%s'}
             FindOffsets          | read     | topic {name: '%s'}
@@ -321,7 +324,7 @@ class PermissionMatrixTest {
                             Status.Code.OK,
                             Status.Code.NOT_FOUND,
                             Status.Code.ALREADY_EXISTS,
-                            row[0].equals("GrowTopic") ? Status.Code.FAILED_PRECONDITION : Status.Code.OK,
+                            row[0].matches("GrowTopic|DeclareTopic") ? Status.Code.FAILED_PRECONDITION : Status.Code.OK,
                             Status.Code.INVALID_ARGUMENT);
                 } else {
                     code.isEqualTo(who.equals("anyone") ? Status.Code.UNAUTHENTICATED : Status.Code.PERMISSION_DENIED);

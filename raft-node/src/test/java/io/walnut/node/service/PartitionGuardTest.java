@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.security.Caller;
+import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import java.nio.file.Path;
@@ -87,7 +88,7 @@ class PartitionGuardTest {
     void onlyTheLastPartitionIsDeletedAndOnlyByForce() throws Exception {
         member.service.topics().create(CALL, "grown", 2, Map.of(), 0);
         create("grown/2");
-        member.service.catalog().create(CALL, "old", 3, Map.of(), "");
+        member.service.catalog().create(CALL, "old", 3, Map.of(), LogAttributes.NONE);
         for (String name : List.of("grown/0", "grown/1", "grown/2", "old/0", "old/1", "old/2")) {
             assertThatThrownBy(() -> delete(name)).hasMessageContaining("is a partition");
         }

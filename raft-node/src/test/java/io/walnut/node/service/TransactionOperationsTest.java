@@ -233,6 +233,7 @@ class TransactionOperationsTest {
         InstantSource later = InstantSource.offset(InstantSource.system(), Duration.ofMinutes(2));
         try (var _ = new RetentionScheduler(
                 member.group.logs().pages(),
+                member.replica.hiddenValues(),
                 () -> true,
                 member.leader::submit,
                 later,

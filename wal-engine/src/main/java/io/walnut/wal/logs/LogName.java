@@ -64,4 +64,24 @@ public final class LogName {
     public static boolean isInternal(String name) {
         return name.equals(IDEMPOTENCY_KEYS) || name.equals(ARCHIVE_PAGES);
     }
+
+    /** Returns the number after the last slash of a name, or -1 if no partition can have that name. */
+    public static int partitionNumber(String log) {
+        int start = log.lastIndexOf('/') + 1;
+        int digits = log.length() - start;
+        if (start == 0 || digits == 0 || digits > 5 || (digits > 1 && log.charAt(start) == '0')) {
+            return -1;
+        }
+        for (int i = start; i < log.length(); i++) {
+            if (log.charAt(i) < '0' || log.charAt(i) > '9') {
+                return -1;
+            }
+        }
+        return Integer.parseInt(log, start, log.length(), 10);
+    }
+
+    /** Returns a name that has a {@link #partitionNumber} without that number. */
+    public static String parent(String log) {
+        return log.substring(0, log.lastIndexOf('/'));
+    }
 }

@@ -1,6 +1,7 @@
 package io.walnut.wal.logs;
 
 import java.time.Duration;
+import java.util.EnumMap;
 import java.util.Map;
 
 /**
@@ -112,5 +113,31 @@ public record LogPolicy(
                 changes.getOrDefault(Setting.MAX_RECORDS, settings.maxRecords()),
                 changes.getOrDefault(Setting.MAX_BYTES, settings.maxBytes()),
                 changes.getOrDefault(Setting.IDLE_SEAL_MS, settings.idleSealMs()));
+    }
+
+    /** Returns the value of every setting of a log that has this policy. */
+    public Map<Setting, Long> values(LogSettings retention) {
+        Map<Setting, Long> values = new EnumMap<>(Setting.class);
+        for (Setting setting : Setting.values()) {
+            values.put(
+                    setting,
+                    switch (setting) {
+                        case MAX_AGE_MS -> retention.maxAgeMs();
+                        case MAX_RECORDS -> retention.maxRecords();
+                        case MAX_BYTES -> retention.maxBytes();
+                        case IDLE_SEAL_MS -> retention.idleSealMs();
+                        case COMPACT_BY_KEY -> compactByKey ? 1L : 0L;
+                        case KEEP_DELETES_MS -> keepDeletesMs;
+                        case COMPRESSION -> codec;
+                        case MAX_RECORD_BYTES -> maxRecordBytes;
+                        case MAX_BYTES_PER_SECOND -> maxBytesPerSecond;
+                        case MAX_APPENDS_PER_SECOND -> maxAppendsPerSecond;
+                        case MIN_COMPACTION_LAG_MS -> minCompactionLagMs;
+                        case KEEP_LOCAL_MS -> keepLocalMs;
+                        case KEEP_LOCAL_BYTES -> keepLocalBytes;
+                        case IDEMPOTENCY_WINDOW_MS -> idempotencyWindowMs;
+                    });
+        }
+        return values;
     }
 }

@@ -107,7 +107,11 @@ public sealed interface Result {
         /** A job no longer has the receipt. */
         LOCK_LOST(25),
         /** The cursor is a queue and cannot be moved or leased, or the queue has locked jobs. */
-        QUEUE_CONFLICT(26);
+        QUEUE_CONFLICT(26),
+        /** A topic would get a hole, or more partitions than its queue can have. */
+        TOPIC_CONFLICT(27),
+        /** The idempotency key of a topic has come into use, or gone out of it, since the records were assigned to partitions. */
+        ROUTE_CHANGED(28);
 
         private final int code;
 

@@ -109,6 +109,9 @@ public final class StateVersion {
     /** A log does not forget a producer whose epoch was ended until it has grown. */
     public static final int KEPT_RESOLVES = 5;
 
+    /** Topics are stored, with their queues, cursors, keys and writer epoch. */
+    public static final int STORED_TOPICS = 5;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0");
 

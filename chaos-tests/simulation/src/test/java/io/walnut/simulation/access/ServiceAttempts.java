@@ -126,7 +126,7 @@ record ServiceAttempts(Scene scene) {
                                 "asks for a route",
                                 rights -> rights.onSome(Effect.APPEND, TOPIC),
                                 (service, call) ->
-                                        service.router().route(call, new TopicName(TOPIC, true, ANY), byName)),
+                                        service.router().route(call, new TopicName(TOPIC, true, ANY), byName, true)),
                         change(
                                 "delivers a web hook to " + log,
                                 rights -> rights.on(Effect.DELIVER, log),
@@ -168,6 +168,10 @@ record ServiceAttempts(Scene scene) {
                                 appends,
                                 (service, call) -> service.producers()
                                         .resolve(call, log, new NewBatch.Stamp(8, 1, 0, OptionalLong.empty()))),
+                        change(
+                                "fences the topic",
+                                rights -> rights.on(Effect.APPEND, TOPIC),
+                                (service, call) -> service.topics().fence(call, TopicName.of(TOPIC), 1)),
                         change(
                                 "fences " + LOG,
                                 rights -> rights.on(Effect.APPEND, LOG),

@@ -5,7 +5,6 @@ import static io.walnut.node.simulation.BrokenRule.check;
 import io.walnut.node.service.OffsetSpec;
 import io.walnut.node.service.QueueOperations;
 import io.walnut.node.service.TopicName;
-import io.walnut.simulation.model.KnownFault;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -90,12 +89,19 @@ public final class ShareGroup implements Activity {
     }
 
     void delivered(ModelRecord record) {
-        check(record.visibleIndex > earliestStart.get(record.log), "a share group begins at the end", record::toString);
+        // A group reads all records of a partition that is added to its topic.
+        boolean added = record.log.createdIndex > model.storedTopicsIndex
+                && record.log.name.matches(".*/[1-9]\\d*")
+                && model.topics.hasQueue(record.log, QUEUE);
+        check(
+                added || record.visibleIndex > earliestStart.get(record.log),
+                "a share group begins at the end",
+                record::toString);
     }
 
     void fetched(ModelLog log) {
         lettersSince.forEach((first, index) -> check(
-                !KnownFault.SHARE_GROUP_DROPS_JOBS_OF_NEW_PARTITIONS.isFixed()
+                log.createdIndex < model.storedTopicsIndex
                         || log.createdIndex < index
                         || !new ModelTopic(scene.group, Scene.TOPIC)
                                 .partitions()

@@ -81,7 +81,7 @@ record LogRules(Model model) {
         return IntStream.rangeClosed(first, last).anyMatch(number -> exists(topic + "/" + number));
     }
 
-    private static boolean conflict(Map<Setting, Long> settings) {
+    static boolean conflict(Map<Setting, Long> settings) {
         return settings.getOrDefault(Setting.COMPACT_BY_KEY, 0L) != 0
                 && (settings.getOrDefault(Setting.KEEP_LOCAL_MS, 0L) != 0
                         || settings.getOrDefault(Setting.KEEP_LOCAL_BYTES, 0L) != 0);

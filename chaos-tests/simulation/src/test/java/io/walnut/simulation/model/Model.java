@@ -16,6 +16,7 @@ import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.EnumMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +26,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -38,12 +40,16 @@ public final class Model {
     public final ModelTransactions transactions = new ModelTransactions(this);
 
     public final ModelQueues queues = new ModelQueues(this);
+    public final ModelTopics topics = new ModelTopics(this);
     public final ModelLimits limits = new ModelLimits(this);
 
     public final WrongClocks clocks = new WrongClocks();
 
     /** The last entry that has pinned a transaction, or -1. */
     public long pinnedIndex = -1;
+
+    /** The entry that has switched to stored topics. */
+    public long storedTopicsIndex = ModelRecord.NEVER;
 
     final ModelCursors cursors = new ModelCursors(this);
 
@@ -62,6 +68,7 @@ public final class Model {
     private final ModelAppends appends = new ModelAppends(this);
     private final Map<Result.Reason, Long> lastRefusals = new EnumMap<>(Result.Reason.class);
     private final Set<Runnable> watchers = new LinkedHashSet<>();
+    private final Set<ModelLog> createdAsTopics = new HashSet<>();
     private final Coverage coverage;
     private final Consumer<String> trace;
     private long index = -1;
@@ -167,6 +174,7 @@ public final class Model {
             Command accepted = result instanceof Result.Rejected ? null : command;
             logs().forEach(log -> compare(log, accepted));
             queues.compare();
+            topics.compare();
             transactions.compare();
             limits.judge(accepted, result);
             StateRules.checkInvariants("the replica", replica);
@@ -232,14 +240,18 @@ public final class Model {
     private Optional<Grounds> grounds(Command command) {
         return Optional.ofNullable(
                 switch (command) {
-                    case Command.Create create -> logRules.create(create.name(), Map.of());
+                    case Command.Create create ->
+                        logRules.create(create.name(), Map.of()).and(topics.creation(create.name(), Map.of()));
                     case Command.Configure change ->
                         change.create()
                                 ? logRules.create(change.name(), change.changes())
+                                        .and(topics.creation(change.name(), change.changes()))
                                 : logRules.alter(change.name(), change.logId(), change.changes());
                     case Command.Alter alter -> logRules.change(alter.name(), alter.logId());
                     case Command.Seal seal -> logRules.change(seal.name(), seal.logId());
-                    case Command.Delete delete -> logRules.change(delete.name(), delete.logId());
+                    case Command.Delete delete ->
+                        logRules.change(
+                                delete.name(), delete.logId(), (log, grounds) -> grounds.and(topics.deletion(log)));
                     case Command.Trim trim ->
                         logRules.change(
                                 trim.name(),
@@ -259,7 +271,18 @@ public final class Model {
                     case Command.CreateSeries create -> logRules.create(create);
                     case Command.GrowSeries grow -> logRules.grow(grow);
                     case Command.ConfigureSeries alter -> logRules.alter(alter);
-                    case Command.DeleteSeries delete -> logRules.change(delete.series());
+                    case Command.DeleteSeries delete ->
+                        onTopic(
+                                delete.series(),
+                                logs -> delete.series().count() == 0
+                                        ? topics.deletion(logs.getFirst())
+                                        : new Grounds());
+                    case Command.DeclareTopic declare -> logRules.change(declare.series());
+                    case Command.FenceTopic fence ->
+                        onTopic(fence.series(), logs -> topics.fencing(logs, fence.epoch()));
+                    case Command.ConfigureTopicQueue queue ->
+                        onTopic(queue.series(), logs -> topics.grounds(logs, queue));
+                    case Command.MoveTopicCursor move -> onTopic(move.series(), logs -> topics.grounds(logs, move));
                     case Command.SkipOffsets skip -> logRules.skip(skip);
                     case Command.Lease lease -> cursors.grounds(lease);
                     case Command.OpenProducer open ->
@@ -275,6 +298,14 @@ public final class Model {
                 });
     }
 
+    private Grounds onTopic(LogSeries series, Function<List<ModelLog>, Grounds> further) {
+        Grounds grounds = logRules.change(series);
+        return IntStream.range(0, Math.max(1, series.count()))
+                        .allMatch(number -> find(series.logName(number)).isPresent())
+                ? grounds.and(further.apply(partitions(series)))
+                : grounds;
+    }
+
     private static Command.CursorMove moveOf(Command.CommitCursor commit, ModelLog log) {
         return new Command.CursorMove(log.id, commit.cursor(), Command.ANY_OFFSET, commit.offset(), Command.NO_EPOCH);
     }
@@ -282,20 +313,46 @@ public final class Model {
     /** Has no default, so that a new command does not compile before the model knows it. */
     private void accept(Command command, Result result) {
         switch (command) {
-            case Command.Create create -> configure(created(create.name()), create.settings());
+            case Command.Create create -> {
+                configure(created(create.name()), create.settings());
+                topics.created(existing(create.name()));
+            }
+            case Command.Configure change
+            when change.create() -> {
+                configure(created(change.name()), change.changes());
+                topics.created(existing(change.name()));
+            }
             case Command.Alter alter -> configure(existing(alter.name()), alter.settings());
-            case Command.Configure change ->
-                configure(change.create() ? created(change.name()) : existing(change.name()), change.changes());
+            case Command.Configure change -> configure(existing(change.name()), change.changes());
             case Command.Seal seal -> existing(seal.name()).sealed = true;
             case Command.Trim trim -> trim(existing(trim.name()), trim.beforeOffset());
             case Command.Delete delete -> delete(existing(delete.name()));
             case Command.Fence fence -> fence(existing(fence.name()), fence.epoch());
-            case Command.CreateSeries create -> addPartitions(create.name(), 0, create.count(), create.settings());
-            case Command.GrowSeries(long _, LogSeries series, int count) ->
-                addPartitions(
-                        series.name(), series.count(), count, partitions(series).getFirst().settings);
-            case Command.ConfigureSeries change ->
+            case Command.CreateSeries create -> {
+                addPartitions(create.name(), 0, create.count(), create.settings());
+                if (topics.areStored()) {
+                    topics.declare(existing(create.name() + "/0"), true);
+                } else if (!create.attributes().isEmpty()) {
+                    createdAsTopics.add(existing(create.name() + "/0"));
+                }
+            }
+            case Command.GrowSeries(long _, LogSeries series, int count) -> {
+                List<ModelLog> before = partitions(series);
+                addPartitions(series.name(), series.count(), count, topics.inherited(before));
+                IntStream.range(series.count(), count)
+                        .forEach(number -> topics.grown(before, existing(series.logName(number))));
+            }
+            case Command.ConfigureSeries change -> {
                 partitions(change.series()).forEach(log -> configure(log, change.changes()));
+                if (change.series().count() > 0) {
+                    topics.altered(partitions(change.series()).getFirst(), change.changes());
+                }
+            }
+            case Command.DeclareTopic declare ->
+                topics.declare(partitions(declare.series()).getFirst(), declare.declared());
+            case Command.FenceTopic fence -> topics.fence(partitions(fence.series()), fence.epoch());
+            case Command.ConfigureTopicQueue queue -> topics.configure(partitions(queue.series()), queue);
+            case Command.MoveTopicCursor move -> topics.move(partitions(move.series()), move);
             case Command.DeleteSeries delete -> partitions(delete.series()).forEach(this::delete);
             case Command.UseQueues use -> queues.apply(use, (Result.Queues) result);
             case Command.CommitCursor commit -> cursors.move(moveOf(commit, existing(commit.name())));
@@ -304,6 +361,7 @@ public final class Model {
                 log(skip.logId()).moveEnd(skip.toOffset());
                 log(skip.logId()).writerEpoch = skip.newEpoch();
                 mark(skip.logId(), Feature.IMPORT);
+                topics.imported(log(skip.logId()));
             }
             case Command.InitTransactions init -> transactions.init(init, ((Result.Initialized) result).producer());
             case Command.JoinTransaction join -> transactions.join(join);
@@ -324,6 +382,10 @@ public final class Model {
             case Command.Upgrade upgrade -> {
                 upgradedMs = nowMs;
                 upgradedIndex = index;
+                if (versionBefore < StateVersion.STORED_TOPICS && topics.areStored()) {
+                    storedTopicsIndex = index;
+                    topics.switched(createdAsTopics);
+                }
                 markAll(Feature.UPGRADE, "The state switches to version " + upgrade.version() + ".");
             }
             case Command.ChangeAccess change -> {

@@ -23,7 +23,7 @@ final class ModelAppends {
     /** By the hash of the log and the idempotency key. */
     private final Map<Object, KeyedBatch> keyed = new HashMap<>();
 
-    private record KeyedBatch(List<WrittenRecord> records, long offset, long expiresMs, long index) {}
+    private record KeyedBatch(List<WrittenRecord> records, long offset, long expiresMs, long index, boolean ofTopic) {}
 
     /**
      * What may become of an item.
@@ -51,6 +51,7 @@ final class ModelAppends {
             if (model.log(item.logId()) != null) { // not an internal log
                 judge(item, prospect(item), outcome);
                 add(item, outcome, false);
+                fenceTopic(item, outcome);
             }
         }
     }
@@ -95,9 +96,29 @@ final class ModelAppends {
         for (int slot = 0; slot < outcomes.size(); slot++) {
             add(all.items().get(slot), outcomes.get(slot), letters);
         }
+        for (int slot = 0; slot < outcomes.size(); slot++) {
+            fenceTopic(all.items().get(slot), outcomes.get(slot));
+        }
         if (doesRest) {
             all.moves().forEach(model.cursors::move);
         }
+    }
+
+    private void fenceTopic(Command.AppendItem item, Result.AppendOutcome outcome) {
+        if (isNew(outcome) && item.keys().topic() != null) {
+            model.topics.appendedThroughTopic(model.log(item.logId()), item.writerEpoch());
+        }
+    }
+
+    private static boolean hasTopicKey(Command.AppendItem item) {
+        return item.keys().topic() != null && item.keys().topic().key() != null;
+    }
+
+    /** A repeat lacks the copies of deletes that a topic has added to the end of the first batch. */
+    private static boolean isSame(List<WrittenRecord> first, List<WrittenRecord> repeat, boolean mayHaveCopies) {
+        return (mayHaveCopies && first.size() > repeat.size() && first.getLast().value() == null)
+                ? isSame(first.subList(0, first.size() - 1), repeat, true)
+                : first.equals(repeat);
     }
 
     private static Result.Rejection refusal(Result.AppendOutcome outcome) {
@@ -121,13 +142,16 @@ final class ModelAppends {
 
         KeyChecks.Idempotency key = item.keys().idempotency();
         grounds.may(key != null || item.keys().condition() != null, Reason.STALE_LOOKUP)
-                .may(key != null, Reason.TOO_MANY_KEYS);
+                .may(key != null, Reason.TOO_MANY_KEYS)
+                // The writer judges the key of a topic, because the command has only a hash of all its records.
+                .may(hasTopicKey(item), Reason.ROUTE_CHANGED)
+                .may(hasTopicKey(item), Reason.IDEMPOTENCY_CONFLICT);
         KeyedBatch first = key == null ? null : keyed.get(key.id());
         long repeats = -1;
         if (first != null) {
             // The delivery of a web hook has no hash, and repeats by its key alone. Its writer judges whether that was
             // asked for.
-            boolean same = key.contentHash() == 0 || first.records.equals(payloads(item));
+            boolean same = key.contentHash() == 0 || isSame(first.records, payloads(item), first.ofTopic);
             long slackMs = model.clocks.slackSince(first.index);
             if (model.nowMs + slackMs < first.expiresMs) {
                 return new Prospect(grounds.must(!same, Reason.IDEMPOTENCY_CONFLICT), first.offset, true);
@@ -205,10 +229,13 @@ final class ModelAppends {
         log.producers.appended(item, batch);
         model.fence(log, item.writerEpoch());
         if (item.keys().idempotency() != null) {
-            long expiresMs = batch.timestampMs() + log.settingOrDay(Setting.IDEMPOTENCY_WINDOW_MS);
+            ModelLog owner = hasTopicKey(item)
+                    ? model.topics.partitionsWith(log).stream().findFirst().orElse(log)
+                    : log;
+            long expiresMs = batch.timestampMs() + owner.settingOrDay(Setting.IDEMPOTENCY_WINDOW_MS);
             keyed.put(
                     item.keys().idempotency().id(),
-                    new KeyedBatch(payloads, batch.firstOffset(), expiresMs, model.index()));
+                    new KeyedBatch(payloads, batch.firstOffset(), expiresMs, model.index(), hasTopicKey(item)));
             log.mark(Feature.IDEMPOTENCY_KEY);
         }
         log.markIf(item.expectedOffset() >= 0, Feature.EXPECTED_OFFSET);

@@ -70,6 +70,7 @@ final class ModelCursors {
         model.queues.moved(move);
         if (move.offset() == Command.NO_CURSOR) {
             log.cursors.remove(move.cursor());
+            model.topics.cursorRemoved(log, move.cursor());
             leases.remove(new Key(log.id, move.cursor()));
         } else {
             log.cursors.put(move.cursor(), move.offset());

@@ -164,7 +164,10 @@ public final class ModelQueues {
                     .judge(model.noteRefusal(outcome.rejection()), request);
             if (outcome.rejection() == null) {
                 switch (request) {
-                    case QueueRequest.Configure configure -> configure(configure);
+                    case QueueRequest.Configure configure -> {
+                        configure(configure);
+                        model.topics.queueConfigured(model.log(configure.logId()), configure.queue());
+                    }
                     case QueueRequest.Reset reset -> reset(reset);
                     case QueueRequest.Take take -> take(take, outcome.taken(), command.timestampMs());
                     case QueueRequest.Settle settle -> settle(settle.settlements(), List.of(), command.timestampMs());
@@ -264,7 +267,7 @@ public final class ModelQueues {
         job.attempts -= job.excused ? 1 : 0;
     }
 
-    private void configure(QueueRequest.Configure configure) {
+    void configure(QueueRequest.Configure configure) {
         ModelLog log = model.log(configure.logId());
         model.cursors.becameQueue(log.id, configure.queue());
         queues.computeIfAbsent(new Key(log.id, configure.queue()), _ -> {
@@ -279,7 +282,7 @@ public final class ModelQueues {
         queues.get(new Key(log.id, configure.queue())).configuredMs = model.nowMs;
     }
 
-    private void reset(QueueRequest.Reset reset) {
+    void reset(QueueRequest.Reset reset) {
         var key = new Key(reset.logId(), reset.queue());
         Queue queue = queues.get(key);
         queue.start = Math.min(reset.nextOffset(), model.log(reset.logId()).stableOffset());

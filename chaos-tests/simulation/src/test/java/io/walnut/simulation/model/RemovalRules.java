@@ -112,11 +112,22 @@ record RemovalRules(Model model) {
             for (ModelRecord record : live) {
                 check(
                         record.appendedMs > timeMs - weekMs
-                                || (record.payload.value() != null && !record.payload.expires()),
+                                || (record.payload.value() != null && !record.payload.expires())
+                                || hidesAValue(record),
                         "deletes and expired records go in the end",
                         record::toString);
             }
         }
+    }
+
+    private boolean hidesAValue(ModelRecord record) {
+        return record.payload.key() != null
+                && model.topics.partitionsWith(record.log).stream()
+                        .filter(other -> !other.equals(record.log) && other.isCompacted())
+                        .flatMap(other -> other.newest(record.payload.key(), model.index()).stream())
+                        .anyMatch(older -> older.isLive()
+                                && older.payload.value() != null
+                                && older.appendedIndex <= record.appendedIndex);
     }
 
     private static boolean exceeds(long value, long limit) {

@@ -89,6 +89,7 @@ public final class StateRules {
                         state.details(log.name()),
                         state.policy(id),
                         state.attributes(id),
+                        state.topics().of(log.name()).filter(_ -> state.topics().areStored()),
                         state.cursors(log.name()),
                         state.producers(id),
                         Set.copyOf(state.openTransactions(id)),

@@ -6,7 +6,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.service.TopicName;
-import io.walnut.simulation.model.KnownFault;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -23,6 +22,7 @@ import io.walnut.wal.record.BatchWriter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -48,12 +48,14 @@ public final class GrowingMap implements Activity {
     private final SimulatedClient user;
     private final SimulatedClient operator;
     private final JavaWriter java;
+    private final JavaWriter released;
     private final List<TopicWriter> writers;
 
     /** What the last get of each key has returned. */
     private final Map<String, Optional<KeyMap.Found>> seen = new HashMap<>();
 
     private final List<FirstAttempt> repeatable = new ArrayList<>();
+    private final Set<ModelRecord> questioned = new HashSet<>();
     private Fence fence;
     private long lastEventMs;
 
@@ -64,6 +66,9 @@ public final class GrowingMap implements Activity {
         long beganIndex;
         long beganMs;
         long acknowledgedIndex = ModelRecord.NEVER;
+
+        /** Whether an attempt has left the key to the partitions. */
+        boolean perPartition;
     }
 
     /** All these partitions have been fenced. */
@@ -76,8 +81,9 @@ public final class GrowingMap implements Activity {
         this.map = new KeyMap(scene, TOPIC);
         this.user = new SimulatedClient(scene, "The map's user");
         this.operator = new SimulatedClient(scene, "The map's operator");
-        this.java = new JavaWriter(scene, user, TOPIC);
-        this.writers = List.of(java, new ServiceWriter(model, user, TOPIC));
+        this.java = new JavaWriter(scene, user, TOPIC, false);
+        this.released = new JavaWriter(scene, user, TOPIC, true);
+        this.writers = List.of(java, released, new ServiceWriter(model, user, TOPIC));
     }
 
     @Override
@@ -92,13 +98,14 @@ public final class GrowingMap implements Activity {
         for (int left = 1 + random.nextInt(4); left > 0 && !topic.partitions().isEmpty(); left--) {
             TopicWriter writer = Scene.pick(random, writers);
             String key = Scene.pick(random, KEYS);
-            switch (random.nextInt(17)) {
+            switch (random.nextInt(18)) {
                 case 0, 1, 2, 3, 4 ->
                     write(random, writer, mayAddId(random, writer, Append.of(newRecords(random), epoch())));
                 case 5, 6 -> repeat(random, writer);
                 case 7, 8, 9 -> compareAndSet(random, writer, key);
                 case 10 -> appendAtEnd(random, writer, key);
                 case 11 -> appendInOldEpoch(random, writer, key);
+                case 17 -> write(random, writer, Append.of(List.of(put(key)), epoch() + 1));
                 case 12 -> putElsewhere(random, key);
                 case 13, 14 -> writeAcrossGrowth(random, key);
                 case 15 -> appendWithVagueCondition(random, writer, key);
@@ -110,6 +117,7 @@ public final class GrowingMap implements Activity {
         }
         if (random.nextInt(8) == 0) {
             java.close();
+            released.close();
         }
     }
 
@@ -161,7 +169,7 @@ public final class GrowingMap implements Activity {
     }
 
     private Append mayAddId(RandomGenerator random, TopicWriter writer, Append append) {
-        boolean likeWebHook = !writer.equals(java)
+        boolean likeWebHook = writer instanceof ServiceWriter
                 && append.conditionKey() == null
                 && append.records().size() == 1
                 && append.records().getFirst().value() != null;
@@ -179,6 +187,7 @@ public final class GrowingMap implements Activity {
         first.partitionZero = topic.partitions().getFirst();
         first.beganIndex = model.index();
         first.beganMs = scene.scheduler.millis();
+        first.perPartition = !isWhole(writer);
         if (append.id() != null) {
             repeatable.add(first);
         }
@@ -186,17 +195,16 @@ public final class GrowingMap implements Activity {
                 .filter(record -> record.value() != null)
                 .forEach(record -> model.promises.whenAppended(record, copy -> requireFirstCopy(first, copy)));
         long knownIndex = writer.knowsIndex();
-        var write = new KeyMap.Write(model.index());
-        boolean knowsOnlyOne =
-                writer.equals(java) && topic.sizesSince(knownIndex).contains(1);
-        write.partial = knowsOnlyOne || !writer.isAtomic(append);
-        map.sending(append.records(), write);
+        boolean fencesAll = isWhole(writer) && topic.isDeclared();
+        map.sending(append.records(), new KeyMap.Write(model.index()));
 
         Optional<Reply<List<Stored>>> judged = send(random, writer, append);
         judged.ifPresent(reply -> {
             if (reply.ok()) {
                 first.acknowledgedIndex = model.index();
-                write.partial = knowsOnlyOne;
+                if (fencesAll && append.epoch() > 0 && first.partitionZero.exists()) {
+                    fence = new Fence(append.epoch(), topic.partitions());
+                }
                 requireStored(append, reply.value());
                 requireRouted(append, topic.sizesSince(knownIndex));
                 append.records().stream()
@@ -314,11 +322,16 @@ public final class GrowingMap implements Activity {
                 () -> copy + " repeats " + earlier);
     }
 
-    /** Each partition keeps its own idempotency keys, so the leader has to guess where the first attempt went. */
+    /** Returns whether the keys and the epoch of the next append apply to the whole topic. */
+    private boolean isWhole(TopicWriter writer) {
+        return model.topics.areStored() && !writer.splitsByItself();
+    }
+
+    /** If only the partitions know an idempotency key, the leader has to guess where the first attempt went. */
     private boolean mayMissRepeat(FirstAttempt first) {
         String key = first.append.conditionKey();
         List<WrittenRecord> records = first.append.records();
-        return !KnownFault.IDEMPOTENCY_KEYS_ARE_PER_PARTITION.isFixed()
+        return first.perPartition
                 && (topic.grewBetween(first.beganIndex, first.acknowledgedIndex)
                         || (topic.grewBetween(first.beganIndex, model.index()) && topic.grewTwiceAtOneTime())
                         || (key != null && isSpread(key))
@@ -341,11 +354,15 @@ public final class GrowingMap implements Activity {
         FirstAttempt first = Scene.pick(random, repeatable);
         TopicWriter writer = first.append.anyRecords() ? writers.getLast() : chosen;
         boolean acknowledged = first.acknowledgedIndex != ModelRecord.NEVER;
+        first.perPartition |= !acknowledged && !isWhole(writer);
         boolean same = !acknowledged || random.nextInt(3) > 0;
         List<WrittenRecord> records = same
                 ? first.append.records()
                 : first.append.records().stream()
-                        .map(record -> put(record.key()))
+                        .map(record -> put(
+                                first.perPartition || first.append.conditionKey() != null || random.nextBoolean()
+                                        ? record.key()
+                                        : Scene.pick(random, KEYS)))
                         .toList();
         long before = countCopies(records);
         Reply<List<Stored>> reply =
@@ -354,7 +371,7 @@ public final class GrowingMap implements Activity {
             return;
         }
         if (!same
-                && !KnownFault.IDEMPOTENCY_KEYS_ARE_PER_PARTITION.isFixed()
+                && first.perPartition
                 && !first.append.anyRecords()
                 && topic.grewBetween(first.beganIndex, model.index())) {
             return;
@@ -392,18 +409,21 @@ public final class GrowingMap implements Activity {
         KeyMap.Found expected = seen.getOrDefault(key, Optional.empty()).orElse(null);
         List<WrittenRecord> records =
                 random.nextInt(4) == 0 ? List.of(put(Scene.pick(random, KEYS)), put(key)) : List.of(put(key));
+        boolean namesLog = expected != null && !writer.splitsByItself() && random.nextBoolean();
         Append append = mayAddId(
-                random, writer, Append.of(records, epoch()).ifKeyAt(key, expected == null ? -1 : expected.offset()));
+                random,
+                writer,
+                Append.of(records, epoch())
+                        .ifKeyAt(key, namesLog ? expected.log() : null, expected == null ? -1 : expected.offset()));
         long index = model.index();
         long beganMs = scene.scheduler.millis();
         List<ModelRecord> before = map.counting(key);
         boolean spread = isSpread(key);
-        boolean tied = map.hasTie(key);
+
         boolean wasPresent = before.stream().anyMatch(record -> map.mayBePresent(record, beganMs));
         Reply<List<Stored>> reply = write(random, writer, append).orElse(null);
         ModelRecord last = before.isEmpty() ? null : before.getFirst();
         if (reply == null
-                || tied
                 || before.size() > 1
                 || changedSince(index, key, records)
                 || (wasPresent && last.payload.expires() && map.mayBeAbsent(last))) {
@@ -411,13 +431,19 @@ public final class GrowingMap implements Activity {
         }
         boolean holds = expected == null ? !wasPresent : wasPresent && KeyMap.isAt(last, expected);
         boolean sameOffset = expected != null && wasPresent && last.offset == expected.offset();
-        boolean guesses = !KnownFault.CONDITIONS_KNOW_ONLY_OFFSETS.isFixed();
+        // An offset alone does not tell the partitions apart. The leader refuses it once.
+        boolean ambiguous = !namesLog && spread;
+        boolean refusedBefore =
+                (last != null && reply.code() == Code.KEY_MISMATCH) ? !questioned.add(last) : questioned.contains(last);
         check(
                 holds
-                        ? reply.ok() || (reply.code() == Code.REFUSED && spread && guesses)
+                        ? reply.ok()
+                                || (reply.code() == Code.KEY_MISMATCH && ambiguous && (!refusedBefore || !scene.calm))
                         : reply.code() == Code.KEY_MISMATCH
-                                || (reply.code() == Code.REFUSED && spread)
-                                || (reply.ok() && sameOffset && guesses && !hasRecordsOf(key, expected.log(), last)),
+                                || (reply.ok()
+                                        && sameOffset
+                                        && !namesLog
+                                        && (refusedBefore || !scene.calm || !hasRecordsOf(key, expected.log(), last))),
                 "a condition on a key holds for the topic",
                 () -> reply + " for " + expected + " at " + last);
     }
@@ -460,17 +486,18 @@ public final class GrowingMap implements Activity {
                         () -> reply + " while " + log.name + " ends at " + end));
     }
 
-    /** Neither condition can be checked in the partition of a record without a key. */
+    /** A record without a key can go to any partition, so only a condition on the whole topic can be checked. */
     private void appendWithVagueCondition(RandomGenerator random, TopicWriter writer, String key)
             throws InterruptedException {
         long knownIndex = writer.knowsIndex();
         Append append = Append.of(List.of(put(null)), epoch());
-        boolean onKey =
-                random.nextBoolean() && (!writer.equals(java) || KnownFault.CLIENT_CHECKS_A_KEY_ELSEWHERE.isFixed());
-        write(random, writer, onKey ? append.ifKeyAt(key, -1) : append.ifEndsAt(0))
+        boolean whole = isWhole(writer);
+        boolean onKey = random.nextBoolean();
+        write(random, writer, onKey ? append.ifKeyAt(key, null, -1) : append.ifEndsAt(0))
                 .filter(reply -> !topic.sizesSince(knownIndex).contains(1) && reply.code() != Code.REFUSED)
                 .ifPresent(reply -> check(
-                        reply.code() == Code.INVALID_ARGUMENT,
+                        (reply.code() == Code.INVALID_ARGUMENT && !(onKey && whole))
+                                || (onKey && isWhole(writer) && (reply.ok() || reply.code() == Code.KEY_MISMATCH)),
                         "a condition applies to the partition of its key",
                         reply::toString));
     }
@@ -489,7 +516,7 @@ public final class GrowingMap implements Activity {
                     record,
                     copy -> check(
                             !known.partitions.getFirst().exists()
-                                    || (!KnownFault.NEW_PARTITION_IS_NOT_FENCED.isFixed()
+                                    || (copy.log.createdIndex < model.storedTopicsIndex
                                             && !known.partitions.contains(copy.log)),
                             "a fenced writer stays out of the topic",
                             copy::toString));
@@ -554,6 +581,18 @@ public final class GrowingMap implements Activity {
     }
 
     private void fence(SimulatedClient client, List<ModelLog> partitions, long epoch) throws InterruptedException {
+        if (model.topics.areStored() && epoch % 2 == 0) {
+            client.say("fences the topic " + TOPIC + " with epoch " + epoch);
+            var name = new TopicName(TOPIC, true, partitions.getFirst().id);
+            if (Reply.call(client, 2, (node, call) -> {
+                        node.service().topics().fence(call, name, epoch);
+                        return true;
+                    })
+                    .ok()) {
+                fence = new Fence(epoch, partitions);
+            }
+            return;
+        }
         client.say("fences each partition of " + TOPIC + " with epoch " + epoch);
         for (ModelLog log : partitions) {
             if (!Reply.call(client, 2, (node, call) -> node.service().logs().fence(call, log.name, log.id, epoch))
@@ -561,7 +600,7 @@ public final class GrowingMap implements Activity {
                 return;
             }
         }
-        fence = new Fence(epoch, partitions);
+        fence = partitions.equals(topic.partitions()) ? new Fence(epoch, partitions) : fence;
     }
 
     /** By now, compactions have removed the deletes, and with them all that hid an older value. */
@@ -575,6 +614,7 @@ public final class GrowingMap implements Activity {
                 write(own, java, Append.of(newRecords(own), epoch()));
             }
             java.close();
+            released.close();
         });
     }
 }

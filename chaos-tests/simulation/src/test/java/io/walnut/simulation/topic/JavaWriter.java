@@ -35,13 +35,15 @@ final class JavaWriter implements TopicWriter {
     private final Scene scene;
     private final GrpcNetwork network;
     private final String name;
+    private final boolean splits;
     private final Deque<PastCall> recent = new ArrayDeque<>();
     private Walnut walnut;
     private PartitionedLog topic;
 
     private record PastCall(long beganIndex, long endedMs) {}
 
-    JavaWriter(Scene scene, SimulatedClient client, String name) {
+    JavaWriter(Scene scene, SimulatedClient client, String name, boolean splits) {
+        this.splits = splits;
         this.scene = scene;
         this.network = new GrpcNetwork(scene, client);
         this.name = name;
@@ -58,10 +60,21 @@ final class JavaWriter implements TopicWriter {
                 append.conditionKey() == null
                         ? null
                         : ByteBuffer.wrap(append.conditionKey().getBytes(UTF_8)),
-                append.keyOffset());
+                append.keyOffset(),
+                append.keyLog());
         return call(() -> {
-            if (records.size() == 1) {
-                return List.of(stored(null, topic.append(condition, records.getFirst())));
+            if (!splits && records.size() > 1) {
+                return topic.appendAll(condition, records).entrySet().stream()
+                        .map(part -> stored(part.getKey(), part.getValue()))
+                        .toList();
+            }
+            if (!splits) {
+                return List.of(stored(
+                        null,
+                        random.nextInt(3) > 0
+                                ? topic.append(condition, records.getFirst())
+                                : walnut.appendAll(List.of(new LogAppend(name, condition, records)))
+                                        .getFirst()));
             }
             List<LogAppend> parts = topic.split(condition, records);
             List<Appended> answers = walnut.appendAll(parts);
@@ -113,8 +126,8 @@ final class JavaWriter implements TopicWriter {
     }
 
     @Override
-    public boolean isAtomic(Append append) {
-        return append.records().size() > 1;
+    public boolean splitsByItself() {
+        return splits;
     }
 
     private static Stored stored(String log, Appended answer) {
@@ -142,6 +155,6 @@ final class JavaWriter implements TopicWriter {
 
     @Override
     public String toString() {
-        return "the Java client";
+        return splits ? "the routing of release 0.4.0" : "the Java client";
     }
 }

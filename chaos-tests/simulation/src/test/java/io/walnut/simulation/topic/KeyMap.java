@@ -4,7 +4,6 @@ import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.service.TopicRouter;
-import io.walnut.simulation.model.KnownFault;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -42,9 +41,6 @@ public final class KeyMap {
     static final class Write {
         final long beganIndex;
 
-        /** Whether a delete may have missed partitions, because its client stopped between two steps, or knew only one partition. */
-        boolean partial;
-
         Write(long beganIndex) {
             this.beganIndex = beganIndex;
         }
@@ -72,7 +68,7 @@ public final class KeyMap {
                 : partitions.stream().allMatch(ModelLog::isCompacted) ? null : Code.INVALID_ARGUMENT;
         if (error != null || !reply.ok()) {
             check(
-                    reply.code() == error || (reply.code() == Code.REFUSED && hasTie(lasts)),
+                    reply.code() == error,
                     "each error has a reason",
                     () -> "a get of " + key + " in " + lasts + " has " + reply + ", expected " + error);
             return;
@@ -133,39 +129,14 @@ public final class KeyMap {
 
     private boolean hides(ModelRecord newer, ModelRecord older) {
         if (newer.isLive()) {
-            return !areTied(older, newer);
+            return true;
         }
         if (newer.removal != ModelRecord.Removal.COMPACTED) {
             return false; // trims and retention act on each partition
         }
-        if (newer.payload.value() != null) {
-            return KnownFault.OLD_VALUE_RETURNS_AFTER_EXPIRY.isFixed();
-        }
-        Write delete = writes.get(newer.payload);
-        return delete != null && mustReach(delete, older); // other deletes have named their partition
-    }
-
-    private static boolean mustReach(Write delete, ModelRecord value) {
-        return KnownFault.DELETE_MISSES_A_PARTITION.isFixed()
-                || (!delete.partial && value.visibleIndex <= delete.beganIndex);
-    }
-
-    private boolean hasTie(List<ModelRecord> lasts) {
-        List<ModelRecord> live = lasts.stream().filter(ModelRecord::isLive).toList();
-        return live.stream()
-                .anyMatch(newer -> live.stream()
-                        .anyMatch(older -> !older.equals(newer)
-                                && older.appendedIndex <= newer.appendedIndex
-                                && areTied(older, newer)));
-    }
-
-    boolean hasTie(String key) {
-        return hasTie(lastOfEachPartition(key, model.index()));
-    }
-
-    private boolean areTied(ModelRecord older, ModelRecord newer) {
-        return !KnownFault.KEYS_ARE_ORDERED_BY_TIME.isFixed()
-                && (older.appendedMs >= newer.appendedMs || topic.wasRewoundAfter(older.appendedIndex));
+        // In numbered logs, only the copies of a delete keep an older value from returning.
+        Write delete = newer.payload.value() == null ? writes.get(newer.payload) : null;
+        return topic.hasAlwaysBeenDeclared() || (delete != null && older.visibleIndex <= delete.beganIndex);
     }
 
     /** Judges an acknowledged delete at once, without waiting for the compaction that would let a value return. */
@@ -173,7 +144,7 @@ public final class KeyMap {
         Write write = writes.get(delete);
         for (ModelRecord last : lastOfEachPartition(delete.key(), model.index())) {
             check(
-                    last.visibleIndex > write.beganIndex || mayBeAbsent(last) || !mustReach(write, last),
+                    last.visibleIndex > write.beganIndex || mayBeAbsent(last),
                     "a delete reaches each partition that has a value",
                     last::toString);
         }

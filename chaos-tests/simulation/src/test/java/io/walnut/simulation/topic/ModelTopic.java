@@ -65,9 +65,19 @@ public record ModelTopic(ScriptedGroup group, String name) {
         return partitions().stream().anyMatch(log -> log.createdIndex > after && log.createdIndex <= upTo);
     }
 
-    /** Returns whether the partitions were created as a topic, and not one by one. */
+    /** Returns whether the partitions were created or declared as a topic. */
     boolean isDeclared() {
-        return !partitions().isEmpty() && command(partitions().getFirst().createdIndex) instanceof Command.CreateSeries;
+        return !partitions().isEmpty()
+                && (group.model.topics.areStored()
+                        ? group.model.topics.isDeclared(partitions().getFirst())
+                        : command(partitions().getFirst().createdIndex) instanceof Command.CreateSeries);
+    }
+
+    /** Returns whether it was created as a topic in a state that notes this. */
+    boolean hasAlwaysBeenDeclared() {
+        return !partitions().isEmpty()
+                && command(partitions().getFirst().createdIndex) instanceof Command.CreateSeries create
+                && !create.attributes().isEmpty();
     }
 
     /** Returns whether the leader has set the cluster's time back after an index. */

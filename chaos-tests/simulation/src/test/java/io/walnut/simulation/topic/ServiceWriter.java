@@ -27,10 +27,11 @@ record ServiceWriter(Model model, SimulatedClient client, String topic) implemen
                         "")
                 .withConditions(append.endsAt(), append.epoch())
                 .withKeys(new NewBatch.Keys(
-                        append.id(),
-                        key,
-                        append.keyOffset() < 0 ? KeyChecks.ABSENT : append.keyOffset(),
-                        append.anyRecords()));
+                                append.id(),
+                                key,
+                                append.keyOffset() < 0 ? KeyChecks.ABSENT : append.keyOffset(),
+                                append.anyRecords())
+                        .withKeyLog(append.keyLog()));
         return Reply.call(
                 client,
                 append.id() == null ? 1 : 4,
@@ -60,8 +61,8 @@ record ServiceWriter(Model model, SimulatedClient client, String topic) implemen
     }
 
     @Override
-    public boolean isAtomic(Append append) {
-        return true;
+    public boolean splitsByItself() {
+        return false;
     }
 
     @Override

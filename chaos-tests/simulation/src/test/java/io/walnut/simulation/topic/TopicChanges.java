@@ -1,14 +1,11 @@
 package io.walnut.simulation.topic;
 
-import static io.walnut.node.simulation.BrokenRule.check;
-
 import io.walnut.node.service.Consistency;
 import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.OffsetSpec;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.service.TopicName;
 import io.walnut.node.service.WebHook;
-import io.walnut.simulation.model.KnownFault;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.WrittenRecord;
@@ -72,7 +69,7 @@ public final class TopicChanges implements Activity {
     private void change(RandomGenerator random) throws Exception {
         for (int left = 6; left > 0 && model.version() >= StateVersion.TOPIC_DECLARATIONS; left--) {
             deleteLargeTopic();
-            switch (random.nextInt(topic.logs().isEmpty() ? 7 : 20)) {
+            switch (random.nextInt(topic.logs().isEmpty() ? 7 : 21)) {
                 case 0, 1, 2 -> createTopic(random);
                 case 3, 4 -> createLog(random);
                 case 5 -> grow(random);
@@ -81,6 +78,7 @@ public final class TopicChanges implements Activity {
                 case 8 -> alter(random);
                 case 9 -> trim(random);
                 case 10, 11, 12 -> append(random);
+                case 20 -> declare(random);
                 case 13, 14 -> webHooks.change(random);
                 default -> groups.change(random);
             }
@@ -167,12 +165,6 @@ public final class TopicChanges implements Activity {
                 "creates the log " + name,
                 (service, call) -> service.logs().create(call, name, Map.of(), false, requestId))) {
             requireEffect(exists(name));
-            check(
-                    !declared
-                            || !KnownFault.ADDED_PARTITION_LACKS_THE_SETTINGS.isFixed()
-                            || has(model.find(name).orElseThrow(), settingsOf(partitions.getFirst())),
-                    "a new partition has the settings of its topic",
-                    () -> name);
         }
     }
 
@@ -196,12 +188,17 @@ public final class TopicChanges implements Activity {
                 "grows the topic to " + count,
                 (service, call) -> service.topics().grow(call, TOPIC, count))) {
             requireEffect(topic.partitions().size() == count);
-            topic.partitions()
-                    .subList(before.size(), count)
-                    .forEach(log -> check(
-                            has(log, settingsOf(before.getFirst())),
-                            "a new partition has the settings of its topic",
-                            () -> log.name));
+        }
+    }
+
+    private void declare(RandomGenerator random) throws Exception {
+        boolean isTopic = random.nextBoolean();
+        if (model.topics.areStored()
+                && calls.expect(
+                        topic.partitions().isEmpty() ? Code.REFUSED : null,
+                        "declares " + (isTopic ? "a topic" : "numbered logs"),
+                        (service, call) -> service.topics().declare(call, NAME, isTopic))) {
+            requireEffect(topic.isDeclared() == isTopic);
         }
     }
 

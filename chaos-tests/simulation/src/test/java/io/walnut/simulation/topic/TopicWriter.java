@@ -25,25 +25,26 @@ interface TopicWriter {
             boolean anyRecords,
             String conditionKey,
             long keyOffset,
-            OptionalLong endsAt) {
+            OptionalLong endsAt,
+            String keyLog) {
         static Append of(List<WrittenRecord> records, long epoch) {
-            return new Append(records, epoch, null, false, null, -1, OptionalLong.empty());
+            return new Append(records, epoch, null, false, null, -1, OptionalLong.empty(), null);
         }
 
         Append with(List<WrittenRecord> otherRecords, long otherEpoch) {
-            return new Append(otherRecords, otherEpoch, id, anyRecords, conditionKey, keyOffset, endsAt);
+            return new Append(otherRecords, otherEpoch, id, anyRecords, conditionKey, keyOffset, endsAt, keyLog);
         }
 
         Append withId(String newId, boolean ignoresRecords) {
-            return new Append(records, epoch, newId, ignoresRecords, conditionKey, keyOffset, endsAt);
+            return new Append(records, epoch, newId, ignoresRecords, conditionKey, keyOffset, endsAt, keyLog);
         }
 
-        Append ifKeyAt(String key, long offset) {
-            return new Append(records, epoch, id, anyRecords, key, offset, endsAt);
+        Append ifKeyAt(String key, String log, long offset) {
+            return new Append(records, epoch, id, anyRecords, key, offset, endsAt, log);
         }
 
         Append ifEndsAt(long offset) {
-            return new Append(records, epoch, id, anyRecords, conditionKey, keyOffset, OptionalLong.of(offset));
+            return new Append(records, epoch, id, anyRecords, conditionKey, keyOffset, OptionalLong.of(offset), keyLog);
         }
 
         @Override
@@ -53,7 +54,10 @@ interface TopicWriter {
                     + (id == null ? "" : " with the idempotency key " + id)
                     + (conditionKey == null
                             ? ""
-                            : " if " + conditionKey + (keyOffset < 0 ? " is absent" : " is at offset " + keyOffset))
+                            : " if " + conditionKey
+                                    + (keyOffset < 0
+                                            ? " is absent"
+                                            : " is at offset " + keyOffset + (keyLog == null ? "" : " of " + keyLog)))
                     + (endsAt.isEmpty() ? "" : " at offset " + endsAt.getAsLong());
         }
     }
@@ -72,6 +76,6 @@ interface TopicWriter {
     /** Returns the oldest index whose number of partitions the next call may use. */
     long knowsIndex();
 
-    /** Returns whether all partitions get the records of an append in one step. */
-    boolean isAtomic(Append append);
+    /** Returns whether it routes as the client of release 0.4.0 does, so that keys and epochs apply to each partition alone. */
+    boolean splitsByItself();
 }

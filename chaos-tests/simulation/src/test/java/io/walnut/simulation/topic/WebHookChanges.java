@@ -11,6 +11,7 @@ import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
+import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.command.LogSeries;
 import java.time.Duration;
@@ -95,7 +96,12 @@ record WebHookChanges(Model model, ModelTopic topic, PredictedCalls calls) {
             calls.expect(
                     null,
                     "replaces Kafka's settings",
-                    (service, call) -> service.catalog().configure(call, series, Map.of(), "segment.ms=60000\n"));
+                    (service, call) -> service.catalog()
+                            .configure(
+                                    call,
+                                    series,
+                                    Map.of(),
+                                    LogAttributes.decode("segment.ms=60000\n").kafka()));
         }
         stored().ifPresent(after -> judge(before, example, after));
     }

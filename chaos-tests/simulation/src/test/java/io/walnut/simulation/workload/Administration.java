@@ -239,7 +239,11 @@ public final class Administration implements Activity {
             if (changes.isEmpty()) {
                 catalog.grow(call, series, 3);
             } else {
-                catalog.configure(call, series, changes, catalog.attributes(series.firstLogId()));
+                catalog.configure(
+                        call,
+                        series,
+                        changes,
+                        catalog.attributes(series.firstLogId()).kafka());
             }
             return null;
         });

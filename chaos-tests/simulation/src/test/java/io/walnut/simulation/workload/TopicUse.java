@@ -15,7 +15,6 @@ import io.walnut.node.service.TopicPosition;
 import io.walnut.node.service.TopicRouter;
 import io.walnut.node.service.TopicScan;
 import io.walnut.simulation.cluster.SimulatedNode;
-import io.walnut.simulation.model.KnownFault;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -72,17 +71,7 @@ public final class TopicUse implements Activity {
                                 .orElse(0L))
                 .withKeys(new NewBatch.Keys(repeats ? scene.newValue() : null, null, KeyChecks.ABSENT));
         client.say("appends " + records + " to the topic" + (repeats ? " with an idempotency key" : ""));
-        Reasons reasons = scene.reasons()
-                .logOrTopic(Scene.TOPIC)
-                .may(
-                        Code.INVALID_ARGUMENT,
-                        () -> !KnownFault.DELETE_NEEDS_EQUAL_PARTITIONS.isFixed()
-                                && records.stream().anyMatch(record -> record.value() == null)
-                                && model.logsOf(Scene.TOPIC).stream()
-                                                .map(ModelLog::isCompacted)
-                                                .distinct()
-                                                .count()
-                                        > 1);
+        Reasons reasons = scene.reasons().logOrTopic(Scene.TOPIC);
         for (int number = 0; number < 3; number++) { // a record may go to any partition
             reasons.possibly(scene.reasonsToRefuse(Scene.TOPIC + "/" + number, records), Code.LOG_NOT_FOUND);
         }

@@ -12,7 +12,6 @@ import io.walnut.cli.output.Terminal;
 import io.walnut.client.Appended;
 import io.walnut.client.Appender;
 import io.walnut.client.AppenderOptions;
-import io.walnut.client.LogAppend;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
@@ -213,9 +212,9 @@ public final class AppendCommand implements Callable<Integer> {
             progress.acknowledged(walnut.append(log, records.condition(batch), batch.toArray(Record[]::new)));
             return bytes;
         }
-        List<LogAppend> parts = walnut.partitioned(log).split(records.condition(batch), batch);
-        walnut.appendAll(parts).forEach(progress::acknowledged);
-        log = parts.size() == 1 ? parts.getFirst().log() : log;
+        Map<String, Appended> parts = walnut.partitioned(log).appendAll(records.condition(batch), batch);
+        parts.values().forEach(progress::acknowledged);
+        log = parts.size() == 1 ? parts.keySet().iterator().next() : log;
         return bytes;
     }
 

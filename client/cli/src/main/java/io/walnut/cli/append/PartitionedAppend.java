@@ -1,5 +1,6 @@
 package io.walnut.cli.append;
 
+import io.walnut.client.AppendCondition;
 import io.walnut.client.Appended;
 import io.walnut.client.PartitionedLog;
 import io.walnut.client.Record;
@@ -16,7 +17,8 @@ final class PartitionedAppend implements Lines.Sink {
     /** Below the number of batches that an atomic append may have. */
     private static final int MAX_RECORDS = 4000;
 
-    private final Walnut walnut;
+    private static final AppendCondition UNCONDITIONAL = new AppendCondition(-1, 0);
+
     private final PartitionedLog log;
     private final RecordOptions options;
     private final Consumer<Appended> acknowledged;
@@ -26,7 +28,7 @@ final class PartitionedAppend implements Lines.Sink {
     private volatile long unknownLines;
 
     PartitionedAppend(Walnut walnut, String name, RecordOptions options, Consumer<Appended> acknowledged) {
-        this.walnut = walnut;
+
         this.log = walnut.partitioned(name);
         this.options = options;
         this.acknowledged = acknowledged;
@@ -59,7 +61,7 @@ final class PartitionedAppend implements Lines.Sink {
         }
         unknownLines = lines - acknowledgedLines;
         try {
-            walnut.appendAll(log.split(pending)).forEach(acknowledged);
+            log.appendAll(UNCONDITIONAL, pending).values().forEach(acknowledged);
             acknowledgedLines = lines;
             unknownLines = 0;
         } catch (WalnutException e) {

@@ -94,6 +94,13 @@ final class RecordOptions {
     String expectKey;
 
     @Option(
+            names = "--expect-key-in",
+            paramLabel = "PARTITION",
+            description = "With --expect-key on a topic: the log that 'walnut get --output json' has printed.")
+    @Nullable
+    String expectKeyIn;
+
+    @Option(
             names = "--idempotency-key",
             paramLabel = "ID",
             description =
@@ -139,6 +146,10 @@ final class RecordOptions {
                     spec.commandLine(),
                     "--expect-key is '" + expectKey
                             + "'; expected 'absent', or the offset that 'walnut get --output json' prints");
+        }
+        if (expectKeyIn != null && expectKey == null) {
+            throw new ParameterException(
+                    spec.commandLine(), "--expect-key-in goes only with --expect-key; add that, or leave it out");
         }
         if (expectKey != null && key.isEmpty() && separator == null && !delete) {
             throw new ParameterException(
@@ -233,7 +244,8 @@ final class RecordOptions {
                 expectKey == null
                         ? null
                         : ByteBuffer.wrap(batch.getFirst().key().orElseThrow()),
-                expectKey == null || expectKey.equals("absent") ? -1 : Long.parseLong(expectKey));
+                expectKey == null || expectKey.equals("absent") ? -1 : Long.parseLong(expectKey),
+                expectKeyIn);
     }
 
     /** Adds all lines to one batch, and returns the size of the input. */

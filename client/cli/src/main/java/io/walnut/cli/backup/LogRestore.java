@@ -6,6 +6,7 @@ import com.google.common.hash.Hashing;
 import io.walnut.client.LogSettings;
 import io.walnut.client.OffsetSelector;
 import io.walnut.client.QueueSettings;
+import io.walnut.client.TopicDetails;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.batch.RecordPage;
@@ -14,6 +15,7 @@ import io.walnut.node.service.ConsumerGroup;
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.machine.Queues;
@@ -122,15 +124,25 @@ final class LogRestore {
                     "log '" + name
                             + "' is an unfinished restore of another log or point; choose the same point with --to-index, or remove the log");
         }
-        if (found.writerEpoch() != 0
+        if ((found.writerEpoch() != 0 && !hasEpochOfItsTopic(found.writerEpoch()))
                 || found.log().endOffset() > 0
                 || found.log().sealed()) {
             throw new IOException(
                     "log '" + name
                             + "' is in use or already restored, and a restore overwrites nothing; choose another name with --as");
         }
-        target.begin();
+        target.begin(found.writerEpoch());
         return target;
+    }
+
+    /** A new partition gets the lowest writer epoch of the others. */
+    private boolean hasEpochOfItsTopic(long epoch) {
+        if (LogName.partitionNumber(name) < 1
+                || walnut.list(LogName.parent(name) + "/0").isEmpty()) {
+            return false;
+        }
+        TopicDetails topic = walnut.partitioned(LogName.parent(name)).describe();
+        return topic.declared() && topic.writerEpoch() == epoch;
     }
 
     /** These come first, because the log may not fit on the disks without them. */

@@ -230,6 +230,8 @@ public final class Restore implements AutoCloseable {
             case Command.Configure configure -> configure.timestampMs();
             case Command.CreateSeries create -> create.timestampMs();
             case Command.GrowSeries grow -> grow.timestampMs();
+            case Command.ConfigureTopicQueue queue -> queue.timestampMs();
+            case Command.MoveTopicCursor move -> move.timestampMs();
             case Command.EndTransaction end -> end.timestampMs();
             case Command.Lease lease -> lease.timestampMs();
             case Command.UseQueues use -> use.timestampMs();

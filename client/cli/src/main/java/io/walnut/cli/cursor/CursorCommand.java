@@ -183,7 +183,7 @@ public final class CursorCommand implements Runnable {
                                 + "'; 'walnut cursor ls " + log + "' lists its cursors");
                 throw new QuietExitException(ExitCode.CONFLICT, new NoSuchElementException(cursor));
             }
-            logs.forEach(each -> walnut.removeCursor(each, cursor));
+            walnut.removeCursor(log, cursor);
             Map<String, @Nullable Object> removed = new LinkedHashMap<>();
             removed.put("removed", cursor);
             client.output.print(terminal, removed);

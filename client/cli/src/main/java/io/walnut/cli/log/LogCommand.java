@@ -42,6 +42,7 @@ public final class LogCommand implements Runnable {
                 .addSubcommand(new Describe(terminal))
                 .addSubcommand(new Alter(terminal))
                 .addSubcommand(new Grow(terminal))
+                .addSubcommand(new Declare(terminal))
                 .addSubcommand(new Fence(terminal))
                 .addSubcommand(new Compact(terminal))
                 .addSubcommand(new Seal(terminal))
@@ -274,11 +275,37 @@ public final class LogCommand implements Runnable {
     }
 
     @Command(
+            name = "declare",
+            mixinStandardHelpOptions = true,
+            description = "Make the logs NAME/0, NAME/1 and so on a topic, or say that they merely have numbers.")
+    static final class Declare extends ClientCommand {
+        @Parameters(index = "0", paramLabel = "NAME", description = "The name without a number.")
+        String name;
+
+        @Option(
+                names = "--numbered-logs",
+                description = "They are no topic: they can have gaps, and share no settings or writer epoch.")
+        boolean numbered;
+
+        Declare(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        protected void run(Walnut walnut) throws IOException {
+            PartitionedLog topic = walnut.partitioned(name);
+            topic.declare(!numbered);
+            client.output.print(terminal, LogRows.row(topic.describe(), client.output));
+        }
+    }
+
+    @Command(
             name = "fence",
             mixinStandardHelpOptions = true,
-            description = "Take over a log: from now on it refuses appends with a lower writer epoch, or with none.")
+            description =
+                    "Take over a log or a topic: from now on it refuses appends with a lower writer epoch, or with none.")
     static final class Fence extends ClientCommand {
-        @Parameters(index = "0", paramLabel = "LOG", description = "Name of the log.")
+        @Parameters(index = "0", paramLabel = "LOG", description = "Name of the log or topic.")
         String log;
 
         @Parameters(index = "1", paramLabel = "EPOCH", description = "Writer epoch, 1 or more.")
@@ -291,7 +318,9 @@ public final class LogCommand implements Runnable {
         @Override
         protected void run(Walnut walnut) throws IOException {
             UsageErrors.require(client.spec, "EPOCH", epoch, 1);
-            client.output.print(terminal, LogRows.row(walnut.fence(log, epoch)));
+            LogInfo fenced = walnut.fence(log, epoch);
+            client.output.print(
+                    terminal, fenced.name().equals(log) ? LogRows.row(fenced) : topicRow(walnut.partitioned(log)));
         }
     }
 

@@ -49,6 +49,8 @@ public final class LogRows {
         row.put("bytes", details.bytes());
         putSettings(row, details.settings(), details.webHook(), details.lag(), output);
         row.put("differing_settings", details.differingSettings());
+        row.put("declared", details.declared());
+        row.put("writer_epoch", details.writerEpoch());
         if (output != Output.TABLE) {
             row.put("logs", details.logs().stream().map(LogRows::row).toList());
         }

@@ -146,7 +146,7 @@ public final class RootCommand implements Runnable {
         if (failure instanceof WalnutException
                 || failure instanceof IOException
                 || failure instanceof UncheckedIOException) {
-            return text;
+            return failure instanceof WalnutException.LogNotFound ? text.replaceFirst("\\. In Java, .*", "") : text;
         }
         return failure.getMessage() == null ? text : failure.getClass().getSimpleName() + ": " + text;
     }

@@ -57,6 +57,7 @@ public final class UpgradeCommand implements Runnable {
         return new CommandLine(new UpgradeCommand())
                 .addSubcommand(new Check(terminal))
                 .addSubcommand(new Status(terminal))
+                .addSubcommand(new FutureTopics(terminal))
                 .addSubcommand(new Finalize(terminal))
                 .addSubcommand(new Postpone(terminal));
     }
@@ -116,6 +117,8 @@ public final class UpgradeCommand implements Runnable {
 
         abstract UpgradeStatus ask(Admin admin);
 
+        void addFields(Admin admin, UpgradeStatus status, Map<String, @Nullable Object> fields) {}
+
         @Override
         public Integer call() throws IOException {
             try (Walnut walnut = client.connect(terminal)) {
@@ -137,6 +140,7 @@ public final class UpgradeCommand implements Runnable {
                 fields.put("switch_at", time(status.getSwitchAtMs()));
                 fields.put("postponed_until", time(status.getPostponedUntilMs()));
                 fields.put("obstacle", status.getObstacle().isEmpty() ? null : status.getObstacle());
+                addFields(walnut.admin(), status, fields);
                 client.output().print(terminal, fields);
                 return ExitCode.OK;
             }
@@ -171,6 +175,14 @@ public final class UpgradeCommand implements Runnable {
     static final class Status extends StatusCall implements PrintingCommand {
         Status(Terminal terminal) {
             super(terminal);
+        }
+
+        @Override
+        void addFields(Admin admin, UpgradeStatus status, Map<String, @Nullable Object> fields) {
+            if (status.getStateVersion() < StateVersion.STORED_TOPICS
+                    && status.getLatestVersion() >= StateVersion.STORED_TOPICS) {
+                FutureTopics.summarize(admin, fields);
+            }
         }
 
         @Override

@@ -20,7 +20,12 @@ import java.util.List;
 public record RemoteImport(Admin admin, String log, long logId, long epoch) {
     /** Reserves an empty log that has no writer epoch. */
     public void begin() {
-        swapEpoch(0, 0, epoch);
+        begin(0);
+    }
+
+    /** Reserves an empty log that has this writer epoch. */
+    public void begin(long foundEpoch) {
+        swapEpoch(0, foundEpoch, epoch);
     }
 
     /** Imports the page that was read at {@code fromOffset}. */

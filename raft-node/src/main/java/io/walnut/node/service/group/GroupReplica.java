@@ -1,7 +1,9 @@
 package io.walnut.node.service.group;
 
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.keys.KeyIndex;
+import io.walnut.node.keys.WriteOrder;
 import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftMember;
 import io.walnut.node.read.AcceptedLossException;
@@ -13,6 +15,7 @@ import io.walnut.node.service.ServiceException.Code;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.logs.AccessTable;
+import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
@@ -22,12 +25,14 @@ import io.walnut.wal.logs.ProducerInfo;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.Backlogs;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.logs.machine.Queues;
+import io.walnut.wal.logs.machine.Topics;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
@@ -87,7 +92,7 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     }
 
     @Override
-    public String attributes(long logId) {
+    public LogAttributes attributes(long logId) {
         return pages.index().attributes(logId);
     }
 
@@ -179,8 +184,20 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     @Override
     public Optional<KeyWrite> newestWrite(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException {
         try {
-            Optional<RecordPage.Run> newest = keys.newest(log.id(), key, true, deadlineNanos);
-            return newest.isEmpty() ? Optional.empty() : Optional.of(new KeyWrite(newest.get(), isLive(newest.get())));
+            do {
+                RecordPage.Run newest =
+                        keys.newest(log.id(), key, true, deadlineNanos).orElse(null);
+                if (newest == null) {
+                    return Optional.empty();
+                }
+                BatchView record = new BatchView().over(newest.bytes().duplicate());
+                boolean isValue = record.next() && !record.deletes();
+                Optional<WriteOrder> order = WriteOrder.of(pages.index(), log.id(), newest.baseOffset(), isValue);
+                if (order.isPresent()) { // otherwise it has just been removed
+                    return Optional.of(new KeyWrite(newest, isValue && !isExpired(newest, record), order.get()));
+                }
+            } while (environment().nanoTime() - deadlineNanos < 0);
+            throw new TimeoutException("its records keep being removed");
         } catch (IOException | MalformedRecordException e) {
             throw keysUnreadable(log, e);
         } catch (TimeoutException e) {
@@ -192,14 +209,13 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
         }
     }
 
-    private boolean isLive(RecordPage.Run run) throws MalformedRecordException, ServiceException {
-        BatchView record = new BatchView().over(run.bytes().duplicate());
-        if (!record.next() || record.timeToLiveMs() == BatchWriter.FOR_EVER) {
-            return !record.deletes();
-        }
-        long nowMs = group.expiryTimeMs()
-                .orElseThrow(() -> ServiceException.askAnotherNode(nodeId, "has not heard the clocks of a majority"));
-        return !record.deletes() && !record.isExpired(run.timestampMs(), nowMs);
+    private boolean isExpired(RecordPage.Run run, BatchView record) throws ServiceException {
+        return record.timeToLiveMs() != BatchWriter.FOR_EVER
+                && record.isExpired(
+                        run.timestampMs(),
+                        group.expiryTimeMs()
+                                .orElseThrow(() -> ServiceException.askAnotherNode(
+                                        nodeId, "has not heard the clocks of a majority")));
     }
 
     @Override
@@ -228,8 +244,8 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     }
 
     @Override
-    public boolean isRepeat(KeyChecks.Idempotency key, long nowMs) {
-        return pages.index().isRepeat(key, nowMs);
+    public Optional<FirstAppend> firstAppend(KeyChecks.Idempotency key, long nowMs) {
+        return pages.index().firstAppend(key, nowMs);
     }
 
     @Override
@@ -250,6 +266,15 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     @Override
     public Queues queues() {
         return new Queues(pages.index());
+    }
+
+    @Override
+    public Topics topics() {
+        return pages.index().topics();
+    }
+
+    public HiddenValues hiddenValues() {
+        return new HiddenValues(pages::index, keys, group.environment());
     }
 
     @Override

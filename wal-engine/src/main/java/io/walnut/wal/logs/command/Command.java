@@ -4,6 +4,7 @@ import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Extent;
@@ -213,6 +214,10 @@ public sealed interface Command {
             return false;
         }
 
+        static boolean needTopics(List<AppendItem> items) {
+            return items.stream().anyMatch(item -> item.keys.topic() != null);
+        }
+
         boolean hasConditions() {
             return expectedOffset != ANY_OFFSET || writerEpoch != NO_EPOCH;
         }
@@ -383,7 +388,7 @@ public sealed interface Command {
         }
     }
 
-    /** Adds logs to a series. They get the settings of its first log. */
+    /** Adds logs to a series. They get what its {@code TopicState} has, or in an older state the settings of its first log. */
     record GrowSeries(long timestampMs, LogSeries series, int newCount) implements Command {}
 
     /**
@@ -402,6 +407,47 @@ public sealed interface Command {
 
     /** Deletes all logs of a series. */
     record DeleteSeries(LogSeries series) implements Command {}
+
+    /** Says whether the logs of a series are a topic, or merely have numbers. */
+    record DeclareTopic(LogSeries series, boolean declared) implements Command {}
+
+    /** Fences all partitions of a topic, and those that are added later. A partition with a higher epoch keeps it. */
+    record FenceTopic(LogSeries series, long epoch) implements Command {}
+
+    /**
+     * Creates a queue in all partitions of a topic, and in those that are added later, or replaces its settings.
+     *
+     * @param startOffsets where it begins in each partition that has no cursor of its name; empty for the start
+     */
+    record ConfigureTopicQueue(
+            long timestampMs, LogSeries series, String queue, QueueSettings settings, List<Long> startOffsets)
+            implements Command {
+        public ConfigureTopicQueue {
+            startOffsets = oneForEach(series, startOffsets);
+        }
+    }
+
+    /**
+     * Sets a cursor in all partitions of a topic, or removes it. In a partition that is added later, it is at offset 0.
+     *
+     * @param offsets one for each partition; empty to remove the cursor or queue
+     * @param resetsQueue whether a queue of this name forgets its deliveries and moves. Otherwise the command is rejected
+     */
+    record MoveTopicCursor(long timestampMs, LogSeries series, String cursor, List<Long> offsets, boolean resetsQueue)
+            implements Command {
+        public MoveTopicCursor {
+            offsets = oneForEach(series, offsets);
+        }
+    }
+
+    private static List<Long> oneForEach(LogSeries series, List<Long> offsets) {
+        if ((!offsets.isEmpty() && offsets.size() != series.count())
+                || offsets.stream().anyMatch(offset -> offset < 0)) {
+            throw new IllegalArgumentException(offsets.size() + " offsets for " + series.count()
+                    + " partitions; expected one of 0 or more for each");
+        }
+        return List.copyOf(offsets);
+    }
 
     /**
      * Begins the next epoch of a transactional id, and aborts its open transaction. The result is {@code Result.Initialized}. Unlike a
@@ -540,6 +586,9 @@ public sealed interface Command {
             when use.requests().stream().anyMatch(QueueRequest.RenewLocks.class::isInstance) ->
                 StateVersion.LOCK_RENEWAL;
             case UseQueues _ -> StateVersion.QUEUES;
+            case DeclareTopic _, FenceTopic _, ConfigureTopicQueue _, MoveTopicCursor _ -> StateVersion.STORED_TOPICS;
+            case Append append when AppendItem.needTopics(append.items()) -> StateVersion.STORED_TOPICS;
+            case Transaction transaction when AppendItem.needTopics(transaction.items()) -> StateVersion.STORED_TOPICS;
             case Transaction transaction when !transaction.settlements().isEmpty() -> StateVersion.QUEUES;
             case Configure configure
             when configure.changes().keySet().stream().anyMatch(setting -> setting.stateVersion() == 3) -> 3;

@@ -86,6 +86,11 @@ import java.util.TreeMap;
  *  change access  | 1 | 50 | changes i64 | (key | value) ..., sorted by key
  *  use queues     | 1 | 51 | timestamp i64 | requests u32 | request ...; see {@link QueueCodec}
  *  transaction    | 1 | 52 | timestamp i64 | items u32 | flagged item ... | settlements
+ *  declare topic  | 1 | 54 | series | declared u8 |
+ *  fence topic    | 1 | 55 | series | writer epoch i64 |
+ *  topic's queue  | 1 | 56 | timestamp i64 | series | queue | lock ms i64 | attempts i32 | back-off ms i64 | delay ms i64
+ *                          | dead-letter log | offsets u32 | offset i64 ... |
+ *  topic's cursor | 1 | 57 | timestamp i64 | series | cursor | offsets u32 | offset i64 ... | resets queue u8 |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -181,6 +186,30 @@ final class CommandCodec {
             }
             case Command.DeleteSeries(LogSeries series) ->
                 new FieldWriter(25).series(series).finish();
+            case Command.DeclareTopic(LogSeries series, boolean declared) ->
+                new FieldWriter(54).series(series).flag(declared).finish();
+            case Command.FenceTopic(LogSeries series, long epoch) ->
+                new FieldWriter(55).series(series).i64(epoch).finish();
+            case Command.ConfigureTopicQueue configure ->
+                new FieldWriter(56)
+                        .i64(configure.timestampMs())
+                        .series(configure.series())
+                        .text(configure.queue())
+                        .i64(configure.settings().lockMs())
+                        .i32(configure.settings().maxAttempts())
+                        .i64(configure.settings().backoffMs())
+                        .i64(configure.settings().delayMs())
+                        .text(configure.settings().deadLetterLog())
+                        .ids(configure.startOffsets())
+                        .finish();
+            case Command.MoveTopicCursor move ->
+                new FieldWriter(57)
+                        .i64(move.timestampMs())
+                        .series(move.series())
+                        .text(move.cursor())
+                        .ids(move.offsets())
+                        .flag(move.resetsQueue())
+                        .finish();
             case Command.InitTransactions init -> {
                 ProducerEpoch expected = init.expected();
                 FieldWriter fields = new FieldWriter(28)

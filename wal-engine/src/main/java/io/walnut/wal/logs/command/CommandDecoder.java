@@ -7,6 +7,7 @@ import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.NewerCommandException;
 import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.ArchivedRange;
@@ -213,6 +214,18 @@ final class CommandDecoder {
             case 52 ->
                 new Transaction(first, items(bytes, ItemPrefix.FLAGS, 0), List.of(), QueueCodec.settlements(bytes));
             case 53 -> new Command.PinTransaction(transactionalId(bytes), producer(bytes));
+            case 54 -> new Command.DeclareTopic(series(first, bytes, 1), flag(bytes));
+            case 55 -> new Command.FenceTopic(series(first, bytes, 1), positive("the writer epoch", bytes.i64()));
+            case 56 ->
+                new Command.ConfigureTopicQueue(
+                        first,
+                        series(bytes.i64(), bytes, 1),
+                        bytes.string(),
+                        new QueueSettings(bytes.i64(), bytes.i32(), bytes.i64(), bytes.i64(), bytes.string()),
+                        ids(bytes));
+            case 57 ->
+                new Command.MoveTopicCursor(
+                        first, series(bytes.i64(), bytes, 1), bytes.string(), ids(bytes), flag(bytes));
             default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };
     }
@@ -322,7 +335,7 @@ final class CommandDecoder {
         return ranges.build();
     }
 
-    private static boolean flag(Bytes bytes) throws MalformedException {
+    static boolean flag(Bytes bytes) throws MalformedException {
         int flag = bytes.u8();
         if (flag > 1) {
             throw new MalformedException("command: a flag is " + flag + ", expected 0 or 1");

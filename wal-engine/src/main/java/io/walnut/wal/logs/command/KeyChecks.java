@@ -11,11 +11,13 @@ import org.jspecify.annotations.Nullable;
  * that these results still hold. Needs version 3 of the state.
  *
  * @param fingerprints the {@link #fingerprint} of each key in the batch, as little-endian i32. Null if the batch may have any key
+ * @param topic set if the batch was appended through the name of its topic
  */
 public record KeyChecks(
         @Nullable ByteBuffer fingerprints,
         @Nullable Condition condition,
-        @Nullable Idempotency idempotency) {
+        @Nullable Idempotency idempotency,
+        @Nullable OfTopic topic) {
     public static final KeyChecks NONE = new KeyChecks(null, null, null);
 
     /** Used in place of the offset of a key: it has no record, or its newest record deletes it. */
@@ -25,13 +27,47 @@ public record KeyChecks(
     private static final int IDEMPOTENCY_BYTES = KeyHash.BYTES + 2 * 8;
     private static final int EARLIER_BYTES = FirstAppend.BYTES - KeyHash.BYTES;
 
-    /** The largest encoded size without fingerprints. */
+    private static final int TOPIC_BYTES = 8 + 1;
+    private static final int TOPIC_KEY_BYTES = IDEMPOTENCY_BYTES + 8 + 1;
+
+    /** The most that {@link OfTopic} adds to the encoded size. */
+    public static final int MAX_TOPIC_BYTES = TOPIC_BYTES + TOPIC_KEY_BYTES + EARLIER_BYTES;
+
+    /** The largest encoded size without fingerprints and a topic. */
     public static final int MAX_BYTES = 1 + CONDITION_BYTES + IDEMPOTENCY_BYTES + EARLIER_BYTES;
 
     private static final int FINGERPRINTS = 1;
     private static final int CONDITION = 2;
     private static final int IDEMPOTENCY = 4;
     private static final int EARLIER = 8;
+    private static final int TOPIC = 16;
+    private static final int TOPIC_KEY = 32;
+    private static final int TOPIC_EARLIER = 64;
+
+    /** Creates the checks of a batch that was appended through the name of its log. */
+    public KeyChecks(
+            @Nullable ByteBuffer fingerprints, @Nullable Condition condition, @Nullable Idempotency idempotency) {
+        this(fingerprints, condition, idempotency, null);
+    }
+
+    /**
+     * Makes the writer epoch, the condition and the idempotency key of a batch apply to its whole topic. Needs version 5 of the state.
+     *
+     * @param foundLogId the partition that has the {@link Condition#foundOffset}, or 0
+     * @param foundElsewhere whether the condition expects the key in another partition than that one
+     */
+    public record OfTopic(
+            long foundLogId,
+            boolean foundElsewhere,
+            @Nullable TopicKey key) {}
+
+    /**
+     * The idempotency key of the records that a topic has spread over its partitions. Each partition also stores it for its own batch.
+     *
+     * @param placement says how the records were spread. It takes the place of {@link FirstAppend#firstOffset}
+     * @param repeat whether the key was in use then, so that they were spread as at the first time
+     */
+    public record TopicKey(Idempotency whole, long placement, boolean repeat) {}
 
     /**
      * The newest record of a key must have a certain offset.
@@ -60,31 +96,37 @@ public record KeyChecks(
     }
 
     public KeyChecks withoutFingerprints() {
-        return new KeyChecks(null, condition, idempotency);
+        return new KeyChecks(null, condition, idempotency, topic);
     }
 
     public boolean isEmpty() {
-        return fingerprints == null && condition == null && idempotency == null;
+        return fingerprints == null && condition == null && idempotency == null && topic == null;
     }
 
     /** Returns the encoded size. */
     public int sizeBytes() {
+        TopicKey key = topic == null ? null : topic.key;
         return isEmpty()
                 ? 0
                 : 1
                         + (fingerprints == null ? 0 : 4 + fingerprints.remaining())
                         + (condition == null ? 0 : CONDITION_BYTES)
-                        + (idempotency == null
-                                ? 0
-                                : IDEMPOTENCY_BYTES + (idempotency.earlier == null ? 0 : EARLIER_BYTES));
+                        + (idempotency == null ? 0 : IDEMPOTENCY_BYTES + earlierBytes(idempotency))
+                        + (topic == null ? 0 : TOPIC_BYTES)
+                        + (key == null ? 0 : TOPIC_KEY_BYTES + earlierBytes(key.whole));
+    }
+
+    private static int earlierBytes(Idempotency key) {
+        return key.earlier == null ? 0 : EARLIER_BYTES;
     }
 
     void writeTo(ByteBuffer target) {
-        FirstAppend earlier = idempotency == null ? null : idempotency.earlier;
+        TopicKey key = topic == null ? null : topic.key;
         target.put((byte) ((fingerprints == null ? 0 : FINGERPRINTS)
                 | (condition == null ? 0 : CONDITION)
-                | (idempotency == null ? 0 : IDEMPOTENCY)
-                | (earlier == null ? 0 : EARLIER)));
+                | (idempotency == null ? 0 : IDEMPOTENCY | (idempotency.earlier == null ? 0 : EARLIER))
+                | (topic == null ? 0 : TOPIC)
+                | (key == null ? 0 : TOPIC_KEY | (key.whole.earlier == null ? 0 : TOPIC_EARLIER))));
         if (fingerprints != null) {
             target.putInt(fingerprints.remaining()).put(fingerprints.duplicate());
         }
@@ -95,35 +137,62 @@ public record KeyChecks(
                     .putLong(condition.writeCount);
         }
         if (idempotency != null) {
-            idempotency.id.writeTo(target).putLong(idempotency.contentHash).putLong(idempotency.storedEnd);
+            write(target, idempotency);
         }
-        if (earlier != null) {
-            earlier.writeFields(target);
+        if (topic != null) {
+            target.putLong(topic.foundLogId).put((byte) (topic.foundElsewhere ? 1 : 0));
+        }
+        if (key != null) {
+            write(target, key.whole);
+            target.putLong(key.placement).put((byte) (key.repeat ? 1 : 0));
+        }
+    }
+
+    private static void write(ByteBuffer target, Idempotency key) {
+        key.id.writeTo(target).putLong(key.contentHash).putLong(key.storedEnd);
+        if (key.earlier != null) {
+            key.earlier.writeFields(target);
         }
     }
 
     static KeyChecks read(Bytes source) throws MalformedException {
         int parts = source.u8();
-        if (parts == 0 || parts >= 2 * EARLIER || (parts & (IDEMPOTENCY | EARLIER)) == EARLIER) {
+        if (parts == 0
+                || parts >= 2 * TOPIC_EARLIER
+                || lacks(parts, EARLIER, IDEMPOTENCY)
+                || lacks(parts, TOPIC_KEY, TOPIC | IDEMPOTENCY)
+                || lacks(parts, TOPIC_EARLIER, TOPIC_KEY)) {
             throw new MalformedException("append item: the checks of its keys have the flags " + parts);
         }
         ByteBuffer fingerprints = (parts & FINGERPRINTS) == 0 ? null : source.view();
         if (fingerprints != null && fingerprints.remaining() % Integer.BYTES != 0) {
             throw new MalformedException("append item: " + fingerprints.remaining() + " bytes of fingerprints");
         }
-        Condition condition =
-                (parts & CONDITION) == 0 ? null : new Condition(source.i32(), source.i64(), source.i64(), source.i64());
-        if ((parts & IDEMPOTENCY) == 0) {
-            return new KeyChecks(fingerprints, condition, null);
-        }
-        var id = new KeyHash(source.i64(), source.i64());
         return new KeyChecks(
                 fingerprints,
-                condition,
-                new Idempotency(
-                        id,
-                        source.i64(),
-                        source.i64(),
-                        (parts & EARLIER) == 0 ? null : FirstAppend.readFields(id, source)));
+                (parts & CONDITION) == 0 ? null : new Condition(source.i32(), source.i64(), source.i64(), source.i64()),
+                (parts & IDEMPOTENCY) == 0 ? null : readKey(source, (parts & EARLIER) != 0),
+                (parts & TOPIC) == 0 ? null : readTopic(source, parts));
+    }
+
+    private static boolean lacks(int parts, int part, int needed) {
+        return (parts & part) != 0 && (parts & needed) != needed;
+    }
+
+    private static OfTopic readTopic(Bytes source, int parts) throws MalformedException {
+        return new OfTopic(
+                source.i64(),
+                CommandDecoder.flag(source),
+                (parts & TOPIC_KEY) == 0
+                        ? null
+                        : new TopicKey(
+                                readKey(source, (parts & TOPIC_EARLIER) != 0),
+                                source.i64(),
+                                CommandDecoder.flag(source)));
+    }
+
+    private static Idempotency readKey(Bytes source, boolean hasEarlier) {
+        var id = new KeyHash(source.i64(), source.i64());
+        return new Idempotency(id, source.i64(), source.i64(), hasEarlier ? FirstAppend.readFields(id, source) : null);
     }
 }

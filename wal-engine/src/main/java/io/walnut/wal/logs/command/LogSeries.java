@@ -3,7 +3,6 @@ package io.walnut.wal.logs.command;
 import io.walnut.wal.logs.LogInfo;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
@@ -25,12 +24,6 @@ public record LogSeries(String name, long firstLogId, int count) {
      * so they miss a key whose value is removed in favour of a later record. Kafka protects them by leaving out its active segment.
      */
     public static final long COMPACTION_LAG_MS = Duration.ofMinutes(15).toMillis();
-
-    private static final Pattern NUMBERED = Pattern.compile(".+/(0|[1-9][0-9]{0,4})");
-
-    public static boolean isNumbered(String log) {
-        return NUMBERED.matcher(log).matches();
-    }
 
     public String logName(int number) {
         return count == 0 ? name : name + "/" + number;

@@ -12,6 +12,7 @@ import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.TransactionInfo.Status;
 import io.walnut.wal.logs.archive.ArchivedRange;
@@ -55,13 +56,14 @@ import org.jspecify.annotations.Nullable;
  *  entry     log, or for a log that was deleted since the top layer: id v | u16 = 0
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
  *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
- *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged, 16 queues | if deleted: since + 1 v
+ *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged, 16 queues, 32 topic | if deleted: since + 1 v
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
  *            | if transactions are flagged: count v | (producer id i64 | epoch i32 | ranges as in the policy) ...
  *            | if the archive is flagged: keep local ms v | keep local bytes v | extents v | {@link Extent} ..., or if paged, {@link ArchivedRange} ...
  *            | if holds are flagged: count v | (from v | to v | until v) ...
  *            | if queues are flagged: see {@link ImageQueues}
+ *            | if a topic is flagged: see {@link ImageTopic}
  *  packs     see {@link ImagePacks}
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
@@ -110,6 +112,7 @@ public final class Image {
     static final int DELETED = 4;
     static final int PAGED = 8;
     static final int QUEUES = 16;
+    static final int TOPIC = 32;
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -248,6 +251,7 @@ public final class Image {
         boolean paged = log.archived().list().stream().anyMatch(PagedExtents.class::isInstance);
         int further = (paged ? PAGED : 0)
                 | (log.queues().isEmpty() ? 0 : QUEUES)
+                | (log.topic().equals(TopicState.SINGLE) ? 0 : TOPIC)
                 | (holds.isEmpty() ? 0 : HOLDS)
                 | (log.endWasHidden() ? END_WAS_HIDDEN : 0)
                 | (log.deleted ? DELETED : 0);
@@ -329,6 +333,9 @@ public final class Image {
         }
         if (!log.queues().isEmpty()) {
             ImageQueues.write(out, log.queues());
+        }
+        if ((further & TOPIC) != 0) {
+            ImageTopic.write(out, log.topic());
         }
     }
 

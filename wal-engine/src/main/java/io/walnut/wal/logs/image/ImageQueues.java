@@ -36,16 +36,28 @@ final class ImageQueues {
         for (Map.Entry<String, JobQueue> named : queues.entrySet()) {
             JobQueue queue = named.getValue();
             Image.putText(out, named.getKey());
-            putVarint(out, queue.settings().lockMs());
-            putVarint(out, queue.settings().maxAttempts());
-            putVarint(out, queue.settings().backoffMs());
-            putVarint(out, queue.settings().delayMs());
-            Image.putText(out, queue.settings().deadLetterLog());
+            writeSettings(out, queue.settings());
             putVarint(out, queue.nextOffset());
             putVarint(out, queue.totals().redeliveries());
             putVarint(out, queue.totals().deadLetters());
             putVarint(out, queue.totals().trimmed());
             writeRanges(out, queue.ranges());
+        }
+    }
+
+    static void writeSettings(DataOutputStream out, QueueSettings settings) throws IOException {
+        putVarint(out, settings.lockMs());
+        putVarint(out, settings.maxAttempts());
+        putVarint(out, settings.backoffMs());
+        putVarint(out, settings.delayMs());
+        Image.putText(out, settings.deadLetterLog());
+    }
+
+    static QueueSettings readSettings(ImageInput in, long logId) throws IOException, MalformedException {
+        try {
+            return new QueueSettings(in.varint(), (int) in.varint(), in.varint(), in.varint(), text(in));
+        } catch (IllegalArgumentException e) {
+            throw new MalformedException("image: log " + logId + ": " + e.getMessage());
         }
     }
 
@@ -69,12 +81,7 @@ final class ImageQueues {
     static void read(ImageInput in, LogState log) throws IOException, MalformedException {
         for (long left = in.varint(); left != 0; left--) {
             String name = text(in);
-            QueueSettings settings;
-            try {
-                settings = new QueueSettings(in.varint(), (int) in.varint(), in.varint(), in.varint(), text(in));
-            } catch (IllegalArgumentException e) {
-                throw new MalformedException("image: log " + log.id + ": " + e.getMessage());
-            }
+            QueueSettings settings = readSettings(in, log.id);
             long nextOffset = in.varint();
             var queue = new JobQueue(
                     settings, nextOffset, new QueueInfo.Totals(in.varint(), in.varint(), in.varint()), readRanges(in));
@@ -103,7 +110,7 @@ final class ImageQueues {
         return ranges;
     }
 
-    private static String text(ImageInput in) throws IOException {
+    static String text(ImageInput in) throws IOException {
         return new String(in.text(), StandardCharsets.UTF_8);
     }
 }

@@ -92,6 +92,9 @@ final class BatchCommands {
             if (refused != null) {
                 return refused;
             }
+            transaction.moves().stream()
+                    .filter(move -> move.offset() == Command.NO_CURSOR)
+                    .forEach(move -> index.topicCursors.removed(move.logId(), move.cursor()));
         }
         return append(lsn, transaction.items(), timestampMs, byKeys);
     }
@@ -128,6 +131,7 @@ final class BatchCommands {
             long lsn, List<AppendItem> items, long timestampMs, @Nullable Map<Long, AppendOutcome> byKeys) {
         var outcomes = new ArrayList<AppendOutcome>(items.size());
         List<LogState> fenced = new ArrayList<>();
+        List<Runnable> topicFences = new ArrayList<>();
         for (int slot = 0; slot < items.size(); slot++) {
             AppendItem item = items.get(slot);
             LogState log = byId.forChange(item.logId());
@@ -166,12 +170,20 @@ final class BatchCommands {
                 if (firstEpoch) {
                     fenced.add(log);
                 }
+                if (item.keys().topic() != null) {
+                    topicFences.add(() -> index.topicCommands.appended(log, item.writerEpoch()));
+                }
                 if (!hadBatches) {
                     needed.update(log);
                 }
             }
             outcomes.add(outcome);
+            if (byKeys == null) { // the next batch of the entry may be one of the former writer
+                topicFences.forEach(Runnable::run);
+                topicFences.clear();
+            }
         }
+        topicFences.forEach(Runnable::run);
         // Last, because an abort changes other logs, which an atomic append has already checked.
         fenced.forEach(log -> transactions.fenceWriters(log, timestampMs));
         return new Result.Appends(outcomes);

@@ -46,6 +46,10 @@ public record HeapLimit(long bytes) {
     /** More than a new cursor or queue takes, or a transaction in one log. */
     private static final int LARGEST_ITEM_BYTES = 1500;
 
+    // About what a partition takes for its first cursor or queue.
+    private static final long CURSOR_BYTES = 400;
+    private static final long QUEUE_BYTES = 1000;
+
     /** Returns the usage with the heap that its jobs may come to take. Only release 0.4.0 lets them exceed their share. */
     public HeapUsage withReserve(HeapUsage usage) {
         HeapUsage.Amount jobs = usage.jobs();
@@ -124,6 +128,7 @@ public record HeapLimit(long bytes) {
             case Command.Transaction transaction ->
                 transaction.items().size() + transaction.moves().size();
             case Command.JoinTransaction join -> join.logIds().size();
+
             case Command.UseQueues use ->
                 use.requests().stream()
                         .filter(QueueRequest.Configure.class::isInstance)
@@ -141,7 +146,12 @@ public record HeapLimit(long bytes) {
         return switch (command) {
             case Command.CreateSeries create -> HeapMeter.seriesBytes(create.name(), create.count());
             case Command.GrowSeries(long _, LogSeries series, int newCount) ->
-                HeapMeter.seriesBytes(series.name(), newCount - series.count());
+                HeapMeter.seriesBytes(series.name(), newCount - series.count())
+                        + (newCount - series.count()) * inheritedBytes(index.log(series.logName(0)));
+            case Command.ConfigureTopicQueue configure ->
+                newCursors(index, configure.series(), configure.queue()) * QUEUE_BYTES;
+            case Command.MoveTopicCursor move
+            when !move.offsets().isEmpty() -> newCursors(index, move.series(), move.cursor()) * CURSOR_BYTES;
             case Command.ConfigureSeries(LogSeries series, var _, var _) ->
                 HeapMeter.extrasBytes(IntStream.range(0, Math.max(1, series.count()))
                         .mapToObj(number -> index.log(series.logName(number)))
@@ -150,6 +160,22 @@ public record HeapLimit(long bytes) {
                         .count());
             default -> 0;
         };
+    }
+
+    private static long inheritedBytes(@Nullable LogState first) {
+        return first == null
+                ? 0
+                : first.topic().cursors().size() * CURSOR_BYTES
+                        + first.topic().queues().size() * QUEUE_BYTES;
+    }
+
+    private static long newCursors(LogStateMachine index, LogSeries series, String cursor) {
+        LogState first = index.log(series.logName(0));
+        return first != null
+                        && (first.topic().cursors().contains(cursor)
+                                || first.topic().queues().containsKey(cursor))
+                ? 0
+                : series.count();
     }
 
     /** Returns the kind of state for which there is no room, or empty if the batch may be written. */
@@ -171,6 +197,10 @@ public record HeapLimit(long bytes) {
                 case Command.CreateSeries create -> create(create.name() + "/0");
                 case Command.GrowSeries _ -> add(Kind.LOGS);
                 case Command.ConfigureSeries configure -> configure(configure);
+                case Command.ConfigureTopicQueue _, Command.MoveTopicCursor _ ->
+                    seriesBytes(index, command) > 0 ? add(Kind.CURSORS) : null;
+                case Command.FenceTopic fence ->
+                    addExtras(index.log(fence.series().logName(fence.series().count() - 1)));
                 case Command.InitTransactions init ->
                     index.transaction(init.id()).isPresent() ? null : add(Kind.TRANSACTIONS);
                 case Command.JoinTransaction join ->
@@ -203,6 +233,7 @@ public record HeapLimit(long bytes) {
                         Command.Trim _,
                         Command.Delete _,
                         Command.DeleteSeries _,
+                        Command.DeclareTopic _,
                         Command.PinTransaction _,
                         Command.EndTransaction _,
                         Command.ExpireTransactions _,

@@ -2,7 +2,6 @@ package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.Bytes;
 import io.walnut.wal.logs.LogName;
-import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.AppendOutcome;
@@ -23,6 +22,8 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,8 +37,6 @@ final class IdempotencyKeys {
     static final int MAX_IN_HEAP = 1 << 15;
     /** The appends are copied when this many wait. */
     static final int MIN_TO_STORE = 1 << 11;
-
-    static final long DEFAULT_WINDOW_MS = LogPolicy.NONE.effectiveIdempotencyWindowMs();
 
     private static final int WINDOW_CLASSES = 63;
 
@@ -92,9 +91,32 @@ final class IdempotencyKeys {
                         0);
     }
 
-    synchronized boolean isRepeat(KeyChecks.Idempotency key, long nowMs) {
-        FirstAppend first = byId.getOrDefault(key.id(), key.earlier());
-        return first != null && isInUse(first, nowMs) && first.contentHash() == key.contentHash();
+    /** Like {@link #check}, for the key of a topic. {@code own} is the outcome by the key of the partition. */
+    synchronized @Nullable AppendOutcome checkTopic(
+            LogState log, KeyChecks.TopicKey key, @Nullable AppendOutcome own, long nowMs) {
+        AppendOutcome whole = check(log, 0, key.whole(), nowMs);
+        boolean conflicts = whole instanceof Result.NotAppended(Result.Rejection why)
+                && why.reason() == Reason.IDEMPOTENCY_CONFLICT;
+        if (whole instanceof Result.NotAppended && !conflicts) {
+            return whole;
+        }
+        if (!conflicts && key.repeat() != (whole != null)) {
+            return log.notAppended(
+                    Reason.ROUTE_CHANGED,
+                    "the idempotency key has come into use, or has expired, since the records were routed",
+                    0);
+        }
+        return conflicts || (key.repeat() && own == null)
+                ? log.notAppended(
+                        Reason.IDEMPOTENCY_CONFLICT,
+                        "in the topic of '" + log.name() + "', this idempotency key was used for other records",
+                        0)
+                : own;
+    }
+
+    /** Returns the first append with a key, if the key is in use at a stored time. */
+    synchronized Optional<FirstAppend> inUse(KeyChecks.Idempotency key, long nowMs) {
+        return Optional.ofNullable(byId.getOrDefault(key.id(), key.earlier())).filter(first -> isInUse(first, nowMs));
     }
 
     /** Compares visible times, so that a clock that was ahead for a while does not end the window. */
@@ -113,18 +135,27 @@ final class IdempotencyKeys {
     void appended(LogState log, AppendItem item, Result.Appended outcome) {
         KeyChecks.Idempotency key = item.keys().idempotency();
         if (key != null) {
-            long windowMs = log.policy().idempotencyWindowMs();
-            remember(key, outcome, windowMs == 0 ? DEFAULT_WINDOW_MS : Math.min(windowMs, 1L << (WINDOW_CLASSES - 1)));
+            KeyChecks.OfTopic topic = item.keys().topic();
+            KeyChecks.TopicKey ofTopic = topic == null ? null : topic.key();
+            // The key of a topic must expire in all its partitions at once.
+            LogState owner = ofTopic == null
+                    ? log
+                    : Objects.requireNonNullElse(index.topics().firstOf(log), log);
+            long windowMs = Math.min(owner.policy().effectiveIdempotencyWindowMs(), 1L << (WINDOW_CLASSES - 1));
+            remember(key, outcome.firstOffset(), outcome.timestampMs(), windowMs);
+            if (ofTopic != null && inUse(ofTopic.whole(), outcome.timestampMs()).isEmpty()) {
+                remember(ofTopic.whole(), ofTopic.placement(), outcome.timestampMs(), windowMs);
+            }
         } else if (log.id == logId) {
             log.alter(new LogSettings(longestWindowMs(outcome.timestampMs()), 0, 0, 0));
         }
     }
 
-    private synchronized void remember(KeyChecks.Idempotency key, Result.Appended outcome, long windowMs) {
-        long expiresMs = Compaction.after(outcome.timestampMs(), windowMs);
+    private synchronized void remember(KeyChecks.Idempotency key, long firstOffset, long nowMs, long windowMs) {
+        long expiresMs = Compaction.after(nowMs, windowMs);
         int windowClass = Long.SIZE - Long.numberOfLeadingZeros(windowMs - 1);
         lastExpiryMs[windowClass] = Math.max(lastExpiryMs[windowClass], expiresMs);
-        add(new FirstAppend(key.id(), key.contentHash(), outcome.firstOffset(), outcome.timestampMs(), expiresMs));
+        add(new FirstAppend(key.id(), key.contentHash(), firstOffset, nowMs, expiresMs));
         for (long stored = storedEnd(); recent.size() > maxInHeap && firstNumber < stored; firstNumber++) {
             FirstAppend oldest = recent.removeFirst();
             byId.remove(oldest.id(), oldest);

@@ -40,13 +40,32 @@ final class KeyState {
         if (other instanceof Result.Appended) {
             return null;
         }
+        KeyChecks.OfTopic topic = item.keys().topic();
         AppendOutcome outcome = key == null ? null : idempotency.check(log, item.count(), key, nowMs);
-        return outcome != null || other != null || condition == null ? outcome : writes.check(log, condition);
+        if (topic != null && topic.key() != null) {
+            outcome = idempotency.checkTopic(log, topic.key(), outcome, nowMs);
+        }
+        if (outcome != null || other != null || condition == null) {
+            return outcome;
+        }
+        LogState first = topic == null ? null : index.topics().firstOf(log);
+        return topic == null || first == null
+                ? writes.check(log, condition, log.id, log, false)
+                : writes.check(
+                        log, condition, scopeOf(first), index.byId.get(topic.foundLogId()), topic.foundElsewhere());
     }
 
     void appended(LogState log, AppendItem item, Result.Appended outcome) {
-        writes.appended(log, item);
+        if (writes.records(log)) {
+            LogState first = index.topics().firstOf(log);
+            writes.appended(item, first == null ? new long[] {log.id} : new long[] {log.id, scopeOf(first)});
+        }
         idempotency.appended(log, item, outcome);
+    }
+
+    /** Differs from the id of every log. */
+    private static long scopeOf(LogState firstPartition) {
+        return -firstPartition.id;
     }
 
     /** Writes are recorded only while their log is compacted. */

@@ -4,10 +4,12 @@ import io.walnut.wal.logs.AccessTable;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.LiveOffsets;
+import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.NewerCommandException;
@@ -21,6 +23,7 @@ import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Result.Rejection;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.UnsupportedCommandException;
 import io.walnut.wal.logs.archive.Extents;
@@ -72,6 +75,7 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -82,7 +86,6 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongFunction;
 import java.util.stream.Stream;
@@ -108,15 +111,18 @@ public final class LogStateMachine implements LogSeries.Logs {
     final Images images = new Images();
     final LogsById byId = new LogsById(images);
     final NeededLsns needed = new NeededLsns();
-    private final CursorCommands cursors = new CursorCommands(byId);
-    final QueueCommands queues = new QueueCommands(byId);
+    private final Topics topics = new Topics(this);
+    final TopicCommands topicCommands = new TopicCommands(this);
+    final TopicCursors topicCursors = new TopicCursors(this, topicCommands);
+    final CursorCommands cursors = new CursorCommands(byId);
+    final QueueCommands queues = new QueueCommands(byId, topicCursors::queueConfigured);
     private final AtomicLong batchesInHeap = new AtomicLong();
     private final AccessTable access = new AccessTable();
     final TransactionTable transactions = new TransactionTable(this);
     final KeyState keys = new KeyState(this);
     private final BatchCommands batches = new BatchCommands(this, needed, cursors, transactions, keys, batchesInHeap);
     private final RecentCreations creations = new RecentCreations();
-    private final SeriesCommands series = new SeriesCommands(this);
+    private final SeriesCommands series = new SeriesCommands(this, topicCommands);
     private final DueLogs retention = new DueLogs(byId);
     private final DueLogs compactions = new DueLogs(byId);
     final DueLogs deadLetters = new DueLogs(byId);
@@ -245,7 +251,7 @@ public final class LogStateMachine implements LogSeries.Logs {
             }
             Result result = switch (decoded) {
                 case Create(long timestampMs, String name, LogSettings settings) ->
-                    create(timestampMs, name, 0, log -> log.alter(settings));
+                    create(timestampMs, name, 0, LogPolicy.NONE.values(settings));
                 case Seal(String name, long logId) ->
                     withLog(name, logId, log -> {
                         log.seal();
@@ -253,7 +259,7 @@ public final class LogStateMachine implements LogSeries.Logs {
                     });
                 case Trim(String name, long logId, long beforeOffset) ->
                     withLog(name, logId, log -> trim(log, beforeOffset));
-                case Delete(String name, long logId) -> withLog(name, logId, this::delete);
+                case Delete(String name, long logId) -> withLog(name, logId, this::deleteAlone);
                 case Alter(String name, long logId, LogSettings settings) ->
                     withLog(name, logId, log -> {
                         log.alter(settings);
@@ -281,6 +287,14 @@ public final class LogStateMachine implements LogSeries.Logs {
                     yield series.configure(configure);
                 }
                 case Command.DeleteSeries delete -> series.delete(delete.series());
+                case Command.DeclareTopic declare ->
+                    series.withLogs(declare.series(), logs -> topicCommands.declare(logs, declare.declared()));
+                case Command.FenceTopic fence ->
+                    series.withLogs(fence.series(), logs -> topicCommands.fence(logs, fence.epoch()));
+                case Command.ConfigureTopicQueue configure ->
+                    series.withLogs(configure.series(), logs -> topicCursors.configure(logs, configure));
+                case Command.MoveTopicCursor move ->
+                    series.withLogs(move.series(), logs -> topicCursors.move(logs, move));
                 case Command.InitTransactions init -> transactions.init(init, advanceTime(init.timestampMs()));
                 case Command.JoinTransaction join -> transactions.join(join, advanceTime(join.timestampMs()));
                 case Command.PinTransaction pin -> transactions.pin(pin);
@@ -337,6 +351,7 @@ public final class LogStateMachine implements LogSeries.Logs {
             return rejected(Reason.MALFORMED, "cannot apply " + skip);
         }
         Result.NotAppended refused = log.skip(skip);
+        topicCommands.epochReplaced(log);
         return refused == null ? done(log) : new Result.Rejected(refused.rejection());
     }
 
@@ -349,6 +364,9 @@ public final class LogStateMachine implements LogSeries.Logs {
         if (version == 1 && to > 1) {
             byId.changeAll(LogState::upgrade);
         }
+        if (version < StateVersion.STORED_TOPICS && to >= StateVersion.STORED_TOPICS) {
+            topicCommands.adopt();
+        }
         version = Math.max(version, (int) to);
         return new Result.Appends(List.of());
     }
@@ -358,7 +376,7 @@ public final class LogStateMachine implements LogSeries.Logs {
         return version;
     }
 
-    private Result create(long timestampMs, String name, long requestId, Consumer<LogState> setUp) {
+    private Result create(long timestampMs, String name, long requestId, Map<Setting, Long> settings) {
         Optional<String> problem = LogName.problem(name);
         if (problem.isPresent()) {
             return rejected(Reason.INVALID_NAME, problem.get());
@@ -367,11 +385,13 @@ public final class LogStateMachine implements LogSeries.Logs {
         if (existing != null) {
             return exists(existing);
         }
-        LogState log = newLog(name, timestampMs);
-        setUp.accept(log);
-        creations.add(log.id, requestId);
-        publish(log);
-        return done(log);
+        return topicCommands.refuseCreation(name, settings).orElseGet(() -> {
+            LogState log = newLog(name, timestampMs);
+            log.configure(topicCommands.settingsOfNew(name, settings));
+            creations.add(log.id, requestId);
+            topicCommands.publish(log);
+            return done(log);
+        });
     }
 
     /** Returns the id of the request that created a log, or 0 if it had none. Empty unless the log was created recently, and on its own. */
@@ -412,11 +432,8 @@ public final class LogStateMachine implements LogSeries.Logs {
     private Result configure(Configure configure) {
         if (configure.create()) {
             return conflict(null, configure.changes())
-                    .orElseGet(() -> create(
-                            configure.timestampMs(),
-                            configure.name(),
-                            configure.logId(),
-                            log -> log.configure(configure.changes())));
+                    .orElseGet(() ->
+                            create(configure.timestampMs(), configure.name(), configure.logId(), configure.changes()));
         }
         keys.configured(configure.changes());
         return withLog(
@@ -507,9 +524,17 @@ public final class LogStateMachine implements LogSeries.Logs {
         return done(log);
     }
 
+    Result deleteAlone(LogState log) {
+        return topicCommands.refuseDeletion(log).orElseGet(() -> {
+            topicCommands.leave(log);
+            return delete(log);
+        });
+    }
+
     Result delete(LogState log) {
         Result result = done(log);
         byName.remove(log);
+        log.setTopic(TopicState.SINGLE);
         if (version >= StateVersion.DELETED_LOGS && !log.archived().isEmpty()) {
             deleted.keep(log);
         } else {
@@ -548,7 +573,7 @@ public final class LogStateMachine implements LogSeries.Logs {
         }
     }
 
-    private Result fence(LogState log, long epoch) {
+    Result fence(LogState log, long epoch) {
         if (log.writerEpoch() == Command.NO_EPOCH) {
             transactions.fenceWriters(log, lastTimestampMs);
         }
@@ -580,7 +605,13 @@ public final class LogStateMachine implements LogSeries.Logs {
         if (refused != null) {
             return refused;
         }
-        return log.commitCursor(cursor, offset) ? done(log) : CursorCommands.tooMany(log);
+        if (!log.commitCursor(cursor, offset)) {
+            return CursorCommands.tooMany(log);
+        }
+        if (offset == Command.NO_CURSOR) {
+            topicCursors.removed(log.id, cursor);
+        }
+        return done(log);
     }
 
     /** Returns the timestamp to store for a command with this time. */
@@ -738,6 +769,10 @@ public final class LogStateMachine implements LogSeries.Logs {
         return byId.heap
                 .usage(batchesInHeap(), transactions.heapUsage())
                 .plusLogBytes(archive.table.heapBytes() + archive.pages.heapBytes() + access.heapBytes());
+    }
+
+    public Topics topics() {
+        return topics;
     }
 
     /** Returns the users and ACLs. Only commands may change them. */
@@ -910,20 +945,18 @@ public final class LogStateMachine implements LogSeries.Logs {
         return log == null ? LogSettings.KEEP_ALL : log.settings();
     }
 
-    /** Returns the text that a protocol has stored with a log, or an empty one. The index does not interpret it. */
-    public String attributes(long logId) {
+    /** Returns what protocols have stored with a log, or with the topic whose partition 0 it is. */
+    public LogAttributes attributes(long logId) {
         LogState log = byId.get(logId);
-        return log == null ? "" : log.attributes();
+        return log == null ? LogAttributes.NONE : LogAttributes.decode(log.attributes());
     }
 
-    /** Returns the logs whose {@link #attributes} contain a text. Looks at every log. */
-    public List<LogInfo> withAttribute(String text) {
-        List<LogInfo> found = new ArrayList<>();
-        byId.inOrder().forEachRemaining(log -> {
-            if (log.attributes().contains(text)) {
-                found.add(rewinds.visible(log.info()));
-            }
-        });
+    /** Returns {@link LogAttributes#compactionDeadlineMs} by the names of the logs that store one. Looks at every log. */
+    public Map<String, Long> compactionDeadlines() {
+        Map<String, Long> found = new LinkedHashMap<>();
+        byId.inOrder()
+                .forEachRemaining(log -> LogAttributes.compactionDeadlineMs(log.attributes())
+                        .ifPresent(lagMs -> found.put(log.name(), lagMs)));
         return found;
     }
 
@@ -991,9 +1024,9 @@ public final class LogStateMachine implements LogSeries.Logs {
         return keys.writes.count();
     }
 
-    /** Returns whether a batch with this idempotency key would be recognised as a repeat at a time. */
-    public boolean isRepeat(KeyChecks.Idempotency key, long nowMs) {
-        return keys.idempotency.isRepeat(key, nowMs);
+    /** Returns the first append with an idempotency key, if a command with this time would find the key in use. */
+    public Optional<FirstAppend> firstAppend(KeyChecks.Idempotency key, long nowMs) {
+        return keys.idempotency.inUse(key, Math.max(lastTimestampMs, rewinds.stored(nowMs)));
     }
 
     /** Returns the internal log that holds a {@link FirstAppend} for each idempotency key. Empty while these keys are few. */
@@ -1109,8 +1142,9 @@ public final class LogStateMachine implements LogSeries.Logs {
     /** Like {@link #compactableEnd}, for a compaction that nobody has asked for. It leaves out the newest records of a numbered log. */
     public long scheduledCompactionEnd(long logId, long nowMs) {
         LogPolicy policy = policy(logId);
-        boolean numbered =
-                describe(logId).filter(log -> LogSeries.isNumbered(log.name())).isPresent();
+        boolean numbered = describe(logId)
+                .filter(log -> LogName.partitionNumber(log.name()) >= 0)
+                .isPresent();
         return numbered && policy.minCompactionLagMs() == 0
                 ? endBeforeLag(logId, nowMs, Math.min(LogSeries.COMPACTION_LAG_MS, policy.effectiveKeepDeletesMs()))
                 : compactableEnd(logId, nowMs);

@@ -3,6 +3,7 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.QueueInfo;
+import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.StateVersion;
@@ -17,6 +18,7 @@ import io.walnut.wal.logs.state.LogsById;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -27,8 +29,10 @@ final class QueueCommands {
             .thenComparingLong(Settlement::from);
 
     private final LogsById byId;
+    private final BiConsumer<LogState, String> configured;
 
-    QueueCommands(LogsById byId) {
+    QueueCommands(LogsById byId, BiConsumer<LogState, String> configured) {
+        this.configured = configured;
         this.byId = byId;
     }
 
@@ -38,7 +42,13 @@ final class QueueCommands {
             List<JobRange> taken = new ArrayList<>();
             long nowMs = command.timestampMs();
             Result refused = switch (request) {
-                case QueueRequest.Configure configure -> configure(configure, nowMs);
+                case QueueRequest.Configure configure -> {
+                    Result outcome = configure(configure, nowMs);
+                    if (outcome == null) {
+                        configured.accept(Objects.requireNonNull(byId.get(configure.logId())), configure.queue());
+                    }
+                    yield outcome;
+                }
                 case QueueRequest.Reset reset -> reset(reset, nowMs);
                 case QueueRequest.Take take ->
                     change(
@@ -65,39 +75,54 @@ final class QueueCommands {
 
     // The following methods return why nothing was changed, or null.
 
-    private @Nullable Result configure(QueueRequest.Configure configure, long nowMs) {
+    @Nullable
+    Result configure(QueueRequest.Configure configure, long nowMs) {
         String name = configure.queue();
         LogState log = byId.forChange(configure.logId());
-        Result refused = CursorCommands.refuse(configure.logId(), log, name, 0);
+        Result refused =
+                log == null ? CursorCommands.refuse(configure.logId(), null, name, 0) : refuseQueue(log, name, nowMs);
         if (refused != null || log == null) {
             return refused;
         }
         synchronized (log) {
             if (!log.queues().containsKey(name)) {
-                CursorState cursor = log.<@Nullable CursorState>withCursors(
-                        cursors -> cursors.all().get(name));
-                if (cursor != null && cursor.isLeased(nowMs)) {
-                    return LogStateMachine.rejected(
-                            Reason.CURSOR_LEASED,
-                            "cursor '" + name + "' of log '" + log.name() + "' is leased, and cannot become a queue",
-                            log,
-                            0);
-                }
-                long offset = Math.clamp(
-                        cursor != null ? cursor.offset() : configure.startOffset(),
-                        log.startOffset(),
-                        log.stableOffset());
-                log.withCursors(cursors -> {
-                    cursors.addQueue(
-                            name, new JobQueue(configure.settings(), offset, QueueInfo.Totals.NONE, List.of()));
-                    return null;
-                });
+                CursorState cursor = cursor(log, name);
+                create(log, name, configure.settings(), cursor != null ? cursor.offset() : configure.startOffset());
             }
             return change(log.id, name, nowMs, (_, queue) -> queue.configure(configure.settings()));
         }
     }
 
-    private @Nullable Result reset(QueueRequest.Reset reset, long nowMs) {
+    static @Nullable Result refuseQueue(LogState log, String name, long nowMs) {
+        Result refused = CursorCommands.refuse(log.id, log, name, 0);
+        CursorState cursor = refused != null || log.queues().containsKey(name) ? null : cursor(log, name);
+        return cursor != null && cursor.isLeased(nowMs)
+                ? LogStateMachine.rejected(
+                        Reason.CURSOR_LEASED,
+                        "cursor '" + name + "' of log '" + log.name() + "' is leased, and cannot become a queue",
+                        log,
+                        0)
+                : refused;
+    }
+
+    private static @Nullable CursorState cursor(LogState log, String name) {
+        return log.<@Nullable CursorState>withCursors(cursors -> cursors.all().get(name));
+    }
+
+    static void create(LogState log, String name, QueueSettings settings, long startOffset) {
+        var queue = new JobQueue(
+                settings,
+                Math.clamp(startOffset, log.startOffset(), log.stableOffset()),
+                QueueInfo.Totals.NONE,
+                List.of());
+        log.withCursors(cursors -> {
+            cursors.addQueue(name, queue);
+            return null;
+        });
+    }
+
+    @Nullable
+    Result reset(QueueRequest.Reset reset, long nowMs) {
         LogState log = byId.get(reset.logId());
         if (log == null || !log.queues().containsKey(reset.queue())) {
             return missing(reset.logId(), reset.queue());

@@ -35,26 +35,40 @@ final class RecentKeyWrites {
         return count;
     }
 
-    /** Returns the refusal of a batch with this condition, or null if the condition holds. */
+    /**
+     * Returns the refusal of a batch with this condition, or null if the condition holds.
+     *
+     * @param scope identifies the log or the topic whose writes count
+     * @param holder the log in which the key was found
+     * @param elsewhere whether the key was expected in another log than that one
+     */
     @Nullable
-    AppendOutcome check(LogState log, KeyChecks.Condition condition) {
+    AppendOutcome check(
+            LogState log, KeyChecks.Condition condition, long scope, @Nullable LogState holder, boolean elsewhere) {
         if (ring.length == 0) {
             ring = new int[CAPACITY];
             forget();
         }
         long found = condition.foundOffset();
         if (!log.policy().compactByKey()
-                || mayHaveWritten(log, condition)
-                || (found != KeyChecks.ABSENT && !log.hasRecord(found))) {
+                || mayHaveWritten(scope, condition)
+                || (found != KeyChecks.ABSENT && (holder == null || !holder.hasRecord(found)))) {
             return log.notAppended(
                     Reason.STALE_LOOKUP, "log '" + log.name() + "' changed while the key was looked up", 0);
+        }
+        if (elsewhere && found == condition.expectedOffset() && holder != null) {
+            return log.notAppended(
+                    Reason.KEY_MISMATCH,
+                    "the key is at offset " + found + " of '" + holder.name()
+                            + "'; the append may have expected that offset of another partition, so get the key again",
+                    found);
         }
         return found == condition.expectedOffset()
                 ? null
                 : log.notAppended(
                         Reason.KEY_MISMATCH,
-                        "in log '" + log.name() + "', the key is " + describe(found) + "; the append expected it to be "
-                                + describe(condition.expectedOffset()),
+                        "in log '" + (holder == null ? log : holder).name() + "', the key is " + describe(found)
+                                + "; the append expected it to be " + describe(condition.expectedOffset()),
                         found);
     }
 
@@ -62,13 +76,13 @@ final class RecentKeyWrites {
         return offset == KeyChecks.ABSENT ? "absent" : "at offset " + offset;
     }
 
-    private boolean mayHaveWritten(LogState log, KeyChecks.Condition condition) {
+    private boolean mayHaveWritten(long scope, KeyChecks.Condition condition) {
         long end = count;
         if (condition.writeCount() < end - size || condition.writeCount() > end) {
             return true;
         }
-        int key = inLog(log, condition.fingerprint());
-        int anyKey = inLog(log, ANY_KEY);
+        int key = inScope(scope, condition.fingerprint());
+        int anyKey = inScope(scope, ANY_KEY);
         for (long number = condition.writeCount(); number < end; number++) {
             int written = ring[slot(number)];
             if (written == key || written == anyKey) {
@@ -78,18 +92,21 @@ final class RecentKeyWrites {
         return false;
     }
 
-    /** Records a batch that has just been appended. */
-    void appended(LogState log, AppendItem item) {
-        if (ring.length == 0 || !log.policy().compactByKey()) {
-            return;
-        }
+    boolean records(LogState log) {
+        return ring.length > 0 && log.policy().compactByKey();
+    }
+
+    /** Records a batch that has just been appended, once for its log and once for its topic. */
+    void appended(AppendItem item, long[] scopes) {
         long next = count;
         ByteBuffer listed = item.keys().fingerprints();
-        if (listed == null) {
-            ring[slot(next++)] = inLog(log, ANY_KEY);
-        } else {
-            for (ByteBuffer rest = listed.slice().order(ByteOrder.LITTLE_ENDIAN); rest.hasRemaining(); ) {
-                ring[slot(next++)] = inLog(log, rest.getInt());
+        for (long scope : scopes) {
+            if (listed == null) {
+                ring[slot(next++)] = inScope(scope, ANY_KEY);
+            } else {
+                for (ByteBuffer rest = listed.slice().order(ByteOrder.LITTLE_ENDIAN); rest.hasRemaining(); ) {
+                    ring[slot(next++)] = inScope(scope, rest.getInt());
+                }
             }
         }
         size = (int) Math.min(Threshold.KEY_WRITES.or(CAPACITY), size + next - count);
@@ -105,8 +122,8 @@ final class RecentKeyWrites {
         }
     }
 
-    private static int inLog(LogState log, int fingerprint) {
-        return fingerprint + Long.hashCode(log.id * 0x9E3779B97F4A7C15L);
+    private static int inScope(long scope, int fingerprint) {
+        return fingerprint + Long.hashCode(scope * 0x9E3779B97F4A7C15L);
     }
 
     private static int slot(long number) {

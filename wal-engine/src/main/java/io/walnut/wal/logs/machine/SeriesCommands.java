@@ -1,24 +1,30 @@
 package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.state.LogState;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.ObjIntConsumer;
 
 /** Applies the commands that change all logs of a {@link LogSeries}, or none. Used by the applying thread. */
 final class SeriesCommands {
     private final LogStateMachine index;
+    private final TopicCommands topics;
 
-    SeriesCommands(LogStateMachine index) {
+    SeriesCommands(LogStateMachine index, TopicCommands topics) {
         this.index = index;
+        this.topics = topics;
     }
 
     Result create(Command.CreateSeries create) {
@@ -35,6 +41,10 @@ final class SeriesCommands {
             log.configure(create.settings());
             if (number == 0) {
                 log.setAttributes(create.attributes());
+                if (index.topics().areStored()) {
+                    log.setTopic(
+                            new TopicState(true, List.of(create.count()), create.settings(), 0, Set.of(), Map.of()));
+                }
             }
         });
     }
@@ -44,7 +54,20 @@ final class SeriesCommands {
         var grown = new LogSeries(old.name(), old.firstLogId(), grow.newCount());
         return withLogs(
                 old,
-                logs -> add(grown, old.count(), grow.timestampMs(), (log, _) -> log.configureLike(logs.getFirst())));
+                logs -> topics.refuseGrowth(logs.getFirst(), grow.newCount()).orElseGet(() -> {
+                    LogState first = logs.getFirst();
+                    boolean stored = index.topics().areStored();
+                    Map<Setting, Long> settings = topics.settingsOfNew(first, logs);
+                    long epoch = stored ? topics.writerEpoch(logs) : Command.NO_EPOCH;
+                    Result result = add(grown, old.count(), grow.timestampMs(), (log, _) -> {
+                        log.configure(settings);
+                        topics.equip(first, log, epoch);
+                    });
+                    if (stored && result instanceof Result.Done) {
+                        topics.store(first, first.topic().withPartitions(grow.newCount()));
+                    }
+                    return result;
+                }));
     }
 
     /** Creates the logs of a series from a number on. */
@@ -78,6 +101,9 @@ final class SeriesCommands {
                 }
             }
             logs.forEach(log -> forChange(log).configure(configure.changes()));
+            if (configure.series().count() > 0 && index.topics().areStored()) {
+                topics.store(logs.getFirst(), logs.getFirst().topic().withSettings(configure.changes()));
+            }
             String attributes = configure.attributes();
             if (attributes != null) {
                 logs.getFirst().setAttributes(attributes);
@@ -88,7 +114,11 @@ final class SeriesCommands {
 
     Result delete(LogSeries series) {
         return withLogs(series, logs -> {
-            Result deleted = LogStateMachine.done(logs.getFirst());
+            LogState first = logs.getFirst();
+            if (series.count() == 0) {
+                return index.deleteAlone(first);
+            }
+            Result deleted = LogStateMachine.done(first);
             logs.forEach(log -> index.delete(forChange(log)));
             return deleted;
         });
@@ -98,7 +128,7 @@ final class SeriesCommands {
         return Objects.requireNonNull(index.byId.forChange(log.id));
     }
 
-    private Result withLogs(LogSeries series, Function<List<LogState>, Result> change) {
+    Result withLogs(LogSeries series, Function<List<LogState>, Result> change) {
         return index.withLog(series.logName(0), series.firstLogId(), first -> {
             if (series.count() == 0) {
                 return change.apply(List.of(first));

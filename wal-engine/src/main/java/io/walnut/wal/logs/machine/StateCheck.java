@@ -70,6 +70,7 @@ final class StateCheck {
         index.checkBounds(log, violations);
         log.checkInvariants(violations, index.files(), unpacks);
         index.needed.checkInvariants(violations, log);
+        index.topics().checkInvariants(violations, log);
         violations.check(
                 !log.hasPendingRemovals() || withRemovals.contains(log), "the maintenance knows each pending removal");
         for (ArchivedRange range : log.archived().list()) {

@@ -2,6 +2,7 @@ package io.walnut.wal.logs.state;
 
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.HeapUsage.Amount;
+import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.check.Violations;
 import java.util.HashSet;
 import java.util.Set;
@@ -32,6 +33,8 @@ public final class HeapMeter {
     private static final int EXTENT_BYTES = 152;
     private static final int HOLD_BYTES = 64;
     private static final int BATCH_BYTES = 8;
+    private static final int TOPIC_BYTES = 64;
+    private static final int TOPIC_ITEM_BYTES = 32;
 
     private final LogsById byId;
     private Set<Long> changing = new HashSet<>();
@@ -72,6 +75,17 @@ public final class HeapMeter {
         return logs * (LOG_BYTES + arrayBytes(name.length() + "/99999".length()) + EXTRAS_BYTES);
     }
 
+    private static long topicBytes(TopicState topic) {
+        return topic.equals(TopicState.SINGLE)
+                ? 0
+                : TOPIC_BYTES
+                        + (long) TOPIC_ITEM_BYTES
+                                * (topic.sizes().size()
+                                        + topic.settings().size()
+                                        + topic.cursors().size()
+                                        + topic.queues().size());
+    }
+
     /** Returns the heap that the first settings of this many logs take. */
     public static long extrasBytes(long logs) {
         return logs * EXTRAS_BYTES;
@@ -99,7 +113,9 @@ public final class HeapMeter {
                     * (LOG_BYTES
                             + arrayBytes(log.nameBytes.length)
                             + (log.endOffset() > 0 ? FIRST_BATCH_BYTES : 0)
-                            + (log.hasExtras() ? EXTRAS_BYTES + stringBytes(log.attributes()) : 0));
+                            + (log.hasExtras()
+                                    ? EXTRAS_BYTES + stringBytes(log.attributes()) + topicBytes(log.topic())
+                                    : 0));
             producerCount += (long) sign * log.producerCount();
             producerBytes += sign * log.producerBytes();
             if (log.hasExtras()) {

@@ -16,6 +16,7 @@ import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Result.Rejection;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
@@ -76,6 +77,7 @@ public final class LogState extends BatchIndex {
         long writerEpoch;
         long deletedMs;
         String attributes = "";
+        TopicState topic = TopicState.SINGLE;
 
         @Nullable
         LogTransactions transactions; // null while none is open
@@ -104,6 +106,7 @@ public final class LogState extends BatchIndex {
             own.settings = source.settings;
             own.policy = source.policy;
             own.attributes = source.attributes;
+            own.topic = source.topic;
             own.compaction = source.compaction;
             own.archived = source.archived;
             own.writerEpoch = source.writerEpoch;
@@ -660,14 +663,6 @@ public final class LogState extends BatchIndex {
         }
     }
 
-    /** Gives a new log the settings and the policy of another one. */
-    public synchronized void configureLike(LogState other) {
-        alter(other.settings());
-        if (!other.policy().equals(LogPolicy.NONE)) {
-            extras().policy = other.policy();
-        }
-    }
-
     public synchronized String attributes() {
         return extras == null ? "" : extras.attributes;
     }
@@ -675,6 +670,17 @@ public final class LogState extends BatchIndex {
     public synchronized void setAttributes(String attributes) {
         if (!attributes.equals(attributes())) {
             extras().attributes = attributes;
+        }
+    }
+
+    /** Has a meaning only in partition 0 of a topic. */
+    public synchronized TopicState topic() {
+        return extras == null ? TopicState.SINGLE : extras.topic;
+    }
+
+    public synchronized void setTopic(TopicState topic) {
+        if (!topic.equals(topic())) {
+            extras().topic = topic;
         }
     }
 

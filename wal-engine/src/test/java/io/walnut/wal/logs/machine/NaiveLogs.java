@@ -201,7 +201,11 @@ final class NaiveLogs {
             when version < 3 && configure.changes().keySet().stream().anyMatch(setting -> setting.number > 10) ->
                 rejected(Reason.MALFORMED, null, 0);
             case Command.Configure configure -> configure(configure);
-            case Command.CreateSeries _,
+            case Command.DeclareTopic _,
+                    Command.FenceTopic _,
+                    Command.ConfigureTopicQueue _,
+                    Command.MoveTopicCursor _,
+                    Command.CreateSeries _,
                     Command.GrowSeries _,
                     Command.ConfigureSeries _,
                     Command.DeleteSeries _,

@@ -38,7 +38,7 @@ class SeriesCommandsTest {
             assertThat(log.name()).isEqualTo("t/" + (log.id() - 1));
             assertThat(logs.index.settings(log.id()).maxAgeMs()).isEqualTo(9);
             assertThat(logs.index.policy(log.id()).minCompactionLagMs()).isEqualTo(4);
-            assertThat(logs.index.attributes(log.id())).isEqualTo(log.id() == 1 ? "a=1" : "");
+            assertThat(logs.index.attributes(log.id()).encode()).isEqualTo(log.id() == 1 ? "a=1\n" : "");
         });
         assertThat(logs.index.catalogVersion()).isEqualTo(5);
     }

@@ -8,6 +8,7 @@ import io.walnut.node.service.CallContext;
 import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
+import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.HashSet;
@@ -188,10 +189,10 @@ final class AlterConfigsApi {
             LogCatalog.authorize(call, ServiceOperation.ALTER, series, 0);
             TopicDeclaration before = TopicDeclaration.read(logs, topic);
             TopicDeclaration after = change.apply(before);
-            String attributes = after.toAttributes(logs.stateVersion());
+            LogAttributes.Kafka attributes = after.toAttributes(logs.stateVersion());
             if (!validateOnly) {
                 logs.configure(
-                        call.withRequest(() -> StoredConfigs.decode(attributes).toString()),
+                        call.withRequest(() -> new TreeMap<>(attributes.configs()).toString()),
                         series,
                         TopicConfigs.changes(before.effective(), after.effective(), named),
                         attributes);
@@ -209,7 +210,7 @@ final class AlterConfigsApi {
             checkDefaults(defaults);
         }
         checkCoordinators(resource, after);
-        String attributes = StoredConfigs.encode(after);
+        LogAttributes.Kafka attributes = StoredConfigs.check(LogAttributes.Kafka.of(after));
         if (!asked.validateOnly) {
             dynamic.put(
                     call.withRequest(() -> resource.type() + " " + resource.name() + " " + after),
@@ -237,7 +238,7 @@ final class AlterConfigsApi {
         for (Topic topic : changedBy(defaults)) {
             TopicDeclaration before = TopicDeclaration.read(logs, topic);
             try {
-                String _ = before.with(before.own(), defaults).toAttributes(logs.stateVersion());
+                var _ = before.with(before.own(), defaults).toAttributes(logs.stateVersion());
             } catch (InvalidConfigurationException e) {
                 throw new InvalidConfigurationException(
                         "the defaults do not fit topic '" + topic.name() + "': " + e.getMessage(), e);

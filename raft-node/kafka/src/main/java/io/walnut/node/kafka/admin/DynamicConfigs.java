@@ -1,10 +1,10 @@
 package io.walnut.node.kafka.admin;
 
-import io.walnut.node.kafka.topic.StoredConfigs;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.ServiceException;
+import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
@@ -79,18 +79,21 @@ public final class DynamicConfigs {
     }
 
     Map<String, String> get(ConfigResource resource) {
-        return StoredConfigs.decode(
-                log(resource).map(log -> logs.attributes(log.id())).orElse(""));
+        return new TreeMap<>(log(resource)
+                .map(log -> logs.attributes(log.id()))
+                .orElse(LogAttributes.NONE)
+                .kafka()
+                .configs());
     }
 
     /** Replaces the settings of a resource. Only one thread at a time may do that. */
-    void put(CallContext call, ConfigResource resource, String attributes) throws ServiceException {
+    void put(CallContext call, ConfigResource resource, LogAttributes.Kafka attributes) throws ServiceException {
         var series = new LogSeries(seriesName(resource), Command.ANY_LOG, 1);
         if (log(resource).isEmpty()) {
-            if (!attributes.isEmpty()) {
-                LogInfo _ = logs.create(call, series.name(), 1, Map.of(), attributes);
+            if (!attributes.configs().isEmpty()) {
+                LogInfo _ = logs.create(call, series.name(), 1, Map.of(), LogAttributes.NONE.withKafka(attributes));
             }
-        } else if (attributes.isEmpty()) {
+        } else if (attributes.configs().isEmpty()) {
             logs.delete(call, series);
         } else {
             logs.configure(call, series, Map.of(), attributes);

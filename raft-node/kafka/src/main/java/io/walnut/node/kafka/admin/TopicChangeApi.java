@@ -1,13 +1,13 @@
 package io.walnut.node.kafka.admin;
 
 import io.walnut.node.kafka.broker.Brokers;
-import io.walnut.node.kafka.topic.StoredConfigs;
 import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
+import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
@@ -112,7 +112,7 @@ final class TopicChangeApi {
         if (!validateOnly) {
             logs.requireSeries(); // first, because the attributes depend on the version
         }
-        String attributes = declared.toAttributes(logs.stateVersion());
+        LogAttributes.Kafka attributes = declared.toAttributes(logs.stateVersion());
         if (validateOnly) {
             LogCatalog.authorize(call, ServiceOperation.CREATE, new LogSeries(name, Command.ANY_LOG, count), 0);
         } else {
@@ -121,12 +121,11 @@ final class TopicChangeApi {
                     name,
                     count,
                     TopicConfigs.toLogSettings(configs),
-                    attributes);
+                    LogAttributes.NONE.withKafka(attributes));
             result.setTopicId(topics.id(first));
         }
-        result.setNumPartitions(count).setReplicationFactor((short) brokers.view(false)
-                .replicasFor(StoredConfigs.replicationFactor(attributes))
-                .size());
+        result.setNumPartitions(count).setReplicationFactor((short)
+                brokers.view(false).replicasFor(attributes.replicationFactor()).size());
         for (CreatableTopicConfigs entry : defaultEntries) {
             String value = configs.get(entry.name());
             ConfigSource source = own.containsKey(entry.name())

@@ -3,10 +3,10 @@ package io.walnut.node.kafka.admin;
 import io.walnut.node.kafka.topic.StoredConfigs;
 import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.service.LogCatalog;
+import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.StateVersion;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.TreeSet;
 
 /**
  * What clients have declared for a topic. Tools such as Terraform undo whatever differs from their own description, so it must read back
@@ -20,8 +20,6 @@ import java.util.TreeSet;
  */
 record TopicDeclaration(
         Map<String, String> own, Map<String, String> inherited, boolean inheritsAll, int replicationFactor) {
-    private static final String INHERITED = "walnut.inherited";
-    private static final String INHERITS_ALL = "walnut.inherits-all";
 
     TopicDeclaration {
         own = Map.copyOf(own);
@@ -29,20 +27,18 @@ record TopicDeclaration(
     }
 
     static TopicDeclaration read(LogCatalog logs, Topic topic) {
-        String attributes = logs.attributes(topic.firstLogId());
-        Map<String, String> stored = StoredConfigs.decode(attributes);
+        LogAttributes.Kafka kafka = logs.attributes(topic.firstLogId()).kafka();
+        Map<String, String> stored = kafka.configs();
         Map<String, String> own =
                 TopicConfigs.inEffect(stored, logs.settings(topic.series()).values());
-        own.keySet().removeIf(name -> name.startsWith("walnut."));
         Map<String, String> inherited = new TreeMap<>();
-        for (String name : ConfigSchema.items(stored.getOrDefault(INHERITED, ""))) {
+        for (String name : kafka.inherited()) {
             String value = stored.get(name);
             if (value != null && own.remove(name, value)) { // unless another protocol has changed it
                 inherited.put(name, value);
             }
         }
-        return new TopicDeclaration(
-                own, inherited, stored.containsKey(INHERITS_ALL), StoredConfigs.replicationFactor(attributes));
+        return new TopicDeclaration(own, inherited, kafka.inheritsAll(), kafka.replicationFactor());
     }
 
     /** Replaces the topic's own settings, and takes the others from these defaults. */
@@ -66,21 +62,13 @@ record TopicDeclaration(
         return configs;
     }
 
-    /** Checks that the settings fit together, and returns the attributes for the topic's first log. */
-    String toAttributes(int stateVersion) {
-        Map<String, String> lines = effective();
-        TopicConfigs.check(lines);
-        if (stateVersion >= StateVersion.TOPIC_DECLARATIONS) {
-            if (!inherited.isEmpty()) {
-                lines.put(INHERITED, String.join(",", new TreeSet<>(inherited.keySet())));
-            }
-            if (inheritsAll) {
-                lines.put(INHERITS_ALL, "true");
-            }
-            if (replicationFactor > 0) {
-                lines.put(StoredConfigs.REPLICATION_FACTOR, Integer.toString(replicationFactor));
-            }
-        }
-        return StoredConfigs.encode(lines);
+    /** Checks that the settings fit together, and returns what a state of this version can store. */
+    LogAttributes.Kafka toAttributes(int stateVersion) {
+        Map<String, String> configs = effective();
+        TopicConfigs.check(configs);
+        return StoredConfigs.check(
+                stateVersion >= StateVersion.TOPIC_DECLARATIONS
+                        ? new LogAttributes.Kafka(configs, inherited.keySet(), inheritsAll, replicationFactor)
+                        : LogAttributes.Kafka.of(configs));
     }
 }

@@ -8,7 +8,7 @@ import io.walnut.node.service.KafkaGroups;
 import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
-import io.walnut.node.service.TopicNames;
+import io.walnut.wal.logs.LogName;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -235,7 +235,7 @@ final class ManagedGroups implements KafkaGroups {
                             name -> new OffsetCommitRequestTopic().setName(name).setTopicId(topic.id()))
                     .partitions()
                     .add(new OffsetCommitRequestPartition()
-                            .setPartitionIndex(topic.plain() ? 0 : TopicNames.partitionNumber(offset.getKey()))
+                            .setPartitionIndex(topic.plain() ? 0 : LogName.partitionNumber(offset.getKey()))
                             .setCommittedOffset(offset.getValue()));
         }
         var request = new OffsetCommitRequestData().setGroupId(group).setTopics(List.copyOf(byTopic.values()));

@@ -14,6 +14,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -84,9 +85,18 @@ final class ShareState implements Persister, PartitionMetadataClient, CallContex
     @Override
     public CompletableFuture<DeleteShareGroupStateResult> deleteState(DeleteShareGroupStateParameters request) {
         String queue = ShareSettings.queueName(request.groupTopicPartitionData().groupId());
+        // The first partition of such a topic stands for all of them.
+        Map<Long, String> whole = new HashMap<>();
+        request.groupTopicPartitionData()
+                .topicsData()
+                .forEach(asked -> topics.find(asked.topicId())
+                        .filter(topic ->
+                                topic.partitions() == asked.partitions().size()
+                                        && service.catalog().names().partitions(topic.name()) > 0)
+                        .ifPresent(topic -> whole.put(topic.firstLogId(), topic.name())));
         return changeEach(request.groupTopicPartitionData(), (log, _) -> {
                     if (service.queues().settings(log, queue).isPresent()) {
-                        service.queues().delete(ownCall(), log.name(), queue);
+                        service.queues().delete(ownCall(), whole.getOrDefault(log.id(), log.name()), queue);
                     }
                 })
                 .thenApply(errors -> new DeleteShareGroupStateResult.Builder()

@@ -12,9 +12,7 @@ import org.apache.kafka.common.config.TopicConfig;
  */
 public record ProduceSettings(boolean logAppendTime, int maxMessageBytes, long maxPastMs, long maxFutureMs) {
 
-    static ProduceSettings of(String attributes, int defaultMaxBytes) {
-        // A part of all four names. This saves decoding for each request.
-        Map<String, String> stored = attributes.contains("message.") ? StoredConfigs.decode(attributes) : Map.of();
+    static ProduceSettings of(Map<String, String> stored, int defaultMaxBytes) {
         return new ProduceSettings(
                 "LogAppendTime".equals(stored.get(TopicConfig.MESSAGE_TIMESTAMP_TYPE_CONFIG)),
                 (int) number(stored, TopicConfig.MAX_MESSAGE_BYTES_CONFIG, defaultMaxBytes),

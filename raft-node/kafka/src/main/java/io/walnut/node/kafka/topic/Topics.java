@@ -7,7 +7,7 @@ import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
-import io.walnut.node.service.TopicNames;
+import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.LogSeries;
@@ -129,19 +129,19 @@ public final class Topics {
 
     /** Returns the settings that apply to a topic's producers, or the defaults if there is no such topic. */
     public ProduceSettings produceSettings(String topic) {
-        return ProduceSettings.of(attributes(topic), defaultMaxBytes);
+        return ProduceSettings.of(attributes(topic).configs(), defaultMaxBytes);
     }
 
     /** Returns the replication factor that was declared for a topic; 0 if there is none, or no such topic. */
     public int replicationFactor(String topic) {
-        return StoredConfigs.replicationFactor(attributes(topic));
+        return attributes(topic).replicationFactor();
     }
 
-    private String attributes(String topic) {
+    private LogAttributes.Kafka attributes(String topic) {
         return logs.find(partitionLog(topic, 0))
                 .or(() -> logs.find(topic))
-                .map(first -> logs.attributes(first.id()))
-                .orElse("");
+                .map(first -> logs.attributes(first.id()).kafka())
+                .orElse(LogAttributes.Kafka.NONE);
     }
 
     /** Returns all topics, lazily. Takes time linear in the number of logs. */
@@ -159,7 +159,7 @@ public final class Topics {
         private @Nullable Topic latest;
 
         void visit(LogInfo log, Consumer<Topic> found) {
-            int partition = TopicNames.partitionNumber(log.name());
+            int partition = LogName.partitionNumber(log.name());
             if (latest != null
                     && partition > 0
                     && partition < latest.partitions()
@@ -185,10 +185,10 @@ public final class Topics {
 
     /** Returns the topic {@code x} if the log is {@code x/N} and one of its partitions. */
     private Optional<Topic> parent(String log) {
-        int partition = TopicNames.partitionNumber(log);
+        int partition = LogName.partitionNumber(log);
         return partition < 0
                 ? Optional.empty()
-                : partitionedTopic(TopicNames.parent(log)).filter(topic -> partition < topic.partitions());
+                : partitionedTopic(LogName.parent(log)).filter(topic -> partition < topic.partitions());
     }
 
     private boolean exists(String log) {

@@ -8,6 +8,7 @@ import io.walnut.client.Record;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
 import io.walnut.node.kafka.topic.Topics;
+import io.walnut.wal.logs.LogAttributes;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -324,7 +325,7 @@ class TopicAdminTest {
         var old = new TopicDeclaration(Map.of("retention.ms", "1"), Map.of(), false, 2);
         assertThat(old.with(Map.of(), Map.of("retention.ms", "7", "retention.bytes", "8"))
                         .toAttributes(3))
-                .isEqualTo("retention.ms=7\n");
+                .isEqualTo(LogAttributes.Kafka.of(Map.of("retention.ms", "7")));
     }
 
     @Test

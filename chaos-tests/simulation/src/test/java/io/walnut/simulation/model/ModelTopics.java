@@ -1,0 +1,351 @@
+package io.walnut.simulation.model;
+
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.QueueSettings;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.TopicState;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.QueueRequest;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.Queues;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/** What belongs to a topic as a whole, from version 5 of the state on. See docs/develop/partitions.md. */
+public final class ModelTopics {
+    private final Model model;
+
+    /** By partition 0. */
+    private final Map<ModelLog, Topic> topics = new LinkedHashMap<>();
+
+    private static final class Topic {
+        boolean declared;
+        long epoch;
+        final Map<Setting, Long> settings = new EnumMap<>(Setting.class);
+        final Set<String> cursors = new TreeSet<>();
+        final Map<String, QueueSettings> queues = new TreeMap<>();
+
+        void remove(String cursor) {
+            cursors.remove(cursor);
+            queues.remove(cursor);
+        }
+    }
+
+    ModelTopics(Model model) {
+        this.model = model;
+    }
+
+    public boolean areStored() {
+        return model.version() >= StateVersion.STORED_TOPICS;
+    }
+
+    /** False before topics are stored. */
+    public boolean isDeclared(ModelLog log) {
+        return of(log).filter(topic -> topic.declared).isPresent();
+    }
+
+    public boolean hasQueue(ModelLog log, String queue) {
+        return of(log).filter(topic -> topic.queues.containsKey(queue)).isPresent();
+    }
+
+    private static String parent(String log) {
+        return log.replaceFirst("/\\d+$", "");
+    }
+
+    private List<ModelLog> numbered(String name) {
+        return IntStream.iterate(0, number -> number + 1)
+                .mapToObj(number -> model.find(name + "/" + number))
+                .takeWhile(Optional::isPresent)
+                .map(Optional::orElseThrow)
+                .toList();
+    }
+
+    /** Returns all partitions of the topic of a log, or none. */
+    List<ModelLog> partitionsWith(ModelLog log) {
+        List<ModelLog> all = numbered(parent(log.name));
+        return all.contains(log) ? all : List.of();
+    }
+
+    private Optional<Topic> of(ModelLog log) {
+        return partitionsWith(log).stream().findFirst().filter(_ -> areStored()).map(this::entry);
+    }
+
+    private Topic entry(ModelLog first) {
+        return topics.computeIfAbsent(first, _ -> new Topic());
+    }
+
+    /** The manual leaves the guess to the leader, except for what was created as a topic in version 4, and for a queue in all partitions. */
+    void switched(Set<ModelLog> createdAsTopics) {
+        for (ModelLog first : model.logs()) {
+            if (first.name.endsWith("/0")) {
+                List<ModelLog> partitions = partitionsWith(first);
+                TopicState guess = model.replica
+                        .topics()
+                        .find(parent(first.name))
+                        .orElseThrow()
+                        .state();
+                check(
+                        guess.declared() || !createdAsTopics.contains(first),
+                        "the switch stores each topic",
+                        () -> first.name);
+                declare(first, guess.declared());
+                for (String queue : model.queues.of(first)) {
+                    if (guess.queues().containsKey(queue) || allHave(partitions, queue)) {
+                        entry(first).queues.put(queue, model.queues.settings(first, queue));
+                    }
+                }
+                partitions.forEach(log -> addCursors(entry(first), log));
+            }
+        }
+    }
+
+    void declare(ModelLog first, boolean declared) {
+        Topic topic = entry(first);
+        if (topic.declared != declared) {
+            topic.declared = declared;
+            topic.epoch = 0;
+            topic.settings.clear();
+            topic.settings.putAll(first.settings);
+        }
+    }
+
+    /** Returns the grounds for refusing to create a log on its own. */
+    Grounds creation(String name, Map<Setting, Long> asked) {
+        List<ModelLog> before = numbered(parent(name));
+        boolean declared = !parent(name).equals(name)
+                && !before.isEmpty()
+                && isDeclared(before.getFirst())
+                && model.find(name).isEmpty();
+        boolean next = name.equals(parent(name) + "/" + before.size());
+        return new Grounds()
+                .must(declared && !next, Result.Reason.TOPIC_CONFLICT)
+                .must(
+                        declared && next && LogRules.conflict(withOwn(inherited(before), asked)),
+                        Result.Reason.SETTINGS_CONFLICT);
+    }
+
+    Grounds deletion(ModelLog log) {
+        return new Grounds()
+                .must(isDeclared(log) && !log.equals(partitionsWith(log).getLast()), Result.Reason.TOPIC_CONFLICT);
+    }
+
+    /** Returns the settings of a partition that is added to these. */
+    Map<Setting, Long> inherited(List<ModelLog> partitions) {
+        ModelLog first = partitions.getFirst();
+        return Stream.of(Setting.values())
+                .collect(Collectors.toMap(
+                        setting -> setting,
+                        setting -> !isDeclared(first)
+                                        || partitions.stream()
+                                                .allMatch(log -> log.setting(setting) == first.setting(setting))
+                                ? first.setting(setting)
+                                : entry(first).settings.getOrDefault(setting, 0L)));
+    }
+
+    private static Map<Setting, Long> withOwn(Map<Setting, Long> inherited, Map<Setting, Long> asked) {
+        Map<Setting, Long> settings = new HashMap<>(inherited);
+        asked.forEach((setting, value) -> settings.put(setting, value == 0 ? inherited.get(setting) : value));
+        return settings;
+    }
+
+    /** For a log that was created on its own. The numbered logs behind it may join the topic with it. */
+    void created(ModelLog log) {
+        List<ModelLog> all = areStored() ? partitionsWith(log) : List.of();
+        int number = all.indexOf(log);
+        if (number > 0) {
+            Topic topic = entry(all.getFirst());
+            if (topic.declared) {
+                log.settings.putAll(withOwn(inherited(all.subList(0, number)), log.settings));
+                log.writerEpoch = lowestEpoch(all.subList(0, number));
+            }
+            for (ModelLog joined : all.subList(number, all.size())) {
+                raise(joined, topic.epoch);
+                addCursors(topic, joined);
+            }
+        }
+    }
+
+    void grown(List<ModelLog> before, ModelLog added) {
+        if (areStored()) {
+            added.writerEpoch = lowestEpoch(before);
+            addCursors(entry(before.getFirst()), added);
+        }
+    }
+
+    private static long lowestEpoch(List<ModelLog> partitions) {
+        return partitions.stream().mapToLong(log -> log.writerEpoch).min().orElseThrow();
+    }
+
+    /** An existing log may have no room for a cursor, or have leased its name. The cursor then no longer belongs to the topic. */
+    private void addCursors(Topic topic, ModelLog log) {
+        Set<String> found = model.replica.cursors(log.name).keySet();
+        if (log.createdIndex < model.index()) {
+            topic.cursors.retainAll(found);
+            topic.queues
+                    .keySet()
+                    .removeIf(queue ->
+                            new Queues(model.replica).settings(log.id, queue).isEmpty());
+        }
+        topic.cursors.forEach(cursor -> log.cursors.putIfAbsent(cursor, log.start));
+        topic.queues.forEach((queue, settings) -> {
+            if (!model.queues.of(log).contains(queue)) {
+                model.queues.configure(new QueueRequest.Configure(log.id, queue, settings, 0));
+            }
+        });
+    }
+
+    void altered(ModelLog first, Map<Setting, Long> changes) {
+        of(first).ifPresent(topic -> topic.settings.putAll(changes));
+    }
+
+    Grounds fencing(List<ModelLog> partitions, long epoch) {
+        return new Grounds().must(epoch < lowestEpoch(partitions), Result.Reason.FENCED);
+    }
+
+    void fence(List<ModelLog> partitions, long epoch) {
+        partitions.forEach(log -> raise(log, epoch));
+        entry(partitions.getFirst()).epoch = epoch;
+    }
+
+    void appendedThroughTopic(ModelLog log, long epoch) {
+        if (of(log).filter(topic -> topic.declared && epoch > topic.epoch).isPresent()) {
+            fence(partitionsWith(log), epoch);
+        }
+    }
+
+    void imported(ModelLog log) {
+        of(log).ifPresent(topic -> topic.epoch = Math.min(topic.epoch, log.writerEpoch));
+    }
+
+    private void raise(ModelLog log, long epoch) {
+        if (epoch > log.writerEpoch) {
+            model.fence(log, epoch);
+        }
+    }
+
+    Grounds grounds(List<ModelLog> partitions, Command.ConfigureTopicQueue command) {
+        var grounds = new Grounds();
+        partitions.forEach(log -> grounds.and(model.cursors.unleased(log.id, command.queue(), command.timestampMs()))
+                .may(model.limits.lacksRoom(log, command.queue()), Result.Reason.TOO_MANY_CURSORS));
+        return grounds;
+    }
+
+    void configure(List<ModelLog> partitions, Command.ConfigureTopicQueue command) {
+        for (ModelLog log : partitions) {
+            long start = command.startOffsets().isEmpty()
+                    ? 0
+                    : command.startOffsets().get(partitions.indexOf(log));
+            model.queues.configure(new QueueRequest.Configure(log.id, command.queue(), command.settings(), start));
+        }
+        entry(partitions.getFirst()).cursors.remove(command.queue());
+        entry(partitions.getFirst()).queues.put(command.queue(), command.settings());
+    }
+
+    /** A queue, or a change of its settings, belongs to the topic when the last partition gets it. */
+    void queueConfigured(ModelLog log, String queue) {
+        List<ModelLog> all = partitionsWith(log);
+        of(log).filter(_ -> allHave(all, queue)).ifPresent(topic -> {
+            if (!topic.queues.containsKey(queue)
+                    || all.stream()
+                                    .map(each -> model.queues.settings(each, queue))
+                                    .distinct()
+                                    .count()
+                            == 1) {
+                topic.cursors.remove(queue);
+                topic.queues.put(queue, model.queues.settings(all.getFirst(), queue));
+            }
+        });
+    }
+
+    private boolean allHave(List<ModelLog> partitions, String queue) {
+        return partitions.stream().allMatch(log -> model.queues.of(log).contains(queue));
+    }
+
+    Grounds grounds(List<ModelLog> partitions, Command.MoveTopicCursor command) {
+        var grounds = new Grounds();
+        for (ModelLog log : partitions) {
+            grounds.and(
+                    resets(log, command)
+                            ? model.queues.unlocked(log.id, command.cursor(), command.timestampMs())
+                            : model.cursors.grounds(moveOf(partitions, log, command), command.timestampMs()));
+        }
+        return grounds;
+    }
+
+    void move(List<ModelLog> partitions, Command.MoveTopicCursor command) {
+        for (ModelLog log : partitions) {
+            Command.CursorMove move = moveOf(partitions, log, command);
+            if (resets(log, command)) {
+                model.queues.reset(new QueueRequest.Reset(log.id, command.cursor(), move.offset(), OffsetRanges.NONE));
+            } else {
+                model.cursors.move(move);
+            }
+        }
+        Topic topic = entry(partitions.getFirst());
+        if (!command.offsets().isEmpty() && !topic.queues.containsKey(command.cursor())) {
+            topic.cursors.add(command.cursor());
+        }
+    }
+
+    private boolean resets(ModelLog log, Command.MoveTopicCursor command) {
+        return command.resetsQueue()
+                && !command.offsets().isEmpty()
+                && model.queues.of(log).contains(command.cursor());
+    }
+
+    private static Command.CursorMove moveOf(List<ModelLog> partitions, ModelLog log, Command.MoveTopicCursor command) {
+        long offset = command.offsets().isEmpty()
+                ? Command.NO_CURSOR
+                : command.offsets().get(partitions.indexOf(log));
+        return new Command.CursorMove(log.id, command.cursor(), Command.ANY_OFFSET, offset, Command.NO_EPOCH);
+    }
+
+    void cursorRemoved(ModelLog log, String cursor) {
+        of(log).ifPresent(topic -> topic.remove(cursor));
+    }
+
+    void compare() {
+        topics.keySet().removeIf(first -> !first.exists());
+        for (ModelLog log : model.logs()) {
+            check(
+                    model.replica.writerEpoch(log.id) == log.writerEpoch,
+                    "a fenced writer stays out of the topic",
+                    () -> log.name + " should have epoch " + log.writerEpoch);
+            if (log.createdIndex == model.index()) {
+                Map<Setting, Long> found = model.replica.policy(log.id).values(model.replica.settings(log.id));
+                check(
+                        found.entrySet().stream().allMatch(each -> each.getValue() == log.setting(each.getKey()))
+                                && model.replica.cursors(log.name).keySet().containsAll(log.cursors.keySet()),
+                        "a new partition has the settings of its topic",
+                        () -> log.name + " has " + found + ", expected " + log.settings + " and " + log.cursors);
+            }
+        }
+        topics.forEach((first, topic) -> {
+            TopicState found = model.replica
+                    .topics()
+                    .find(parent(first.name))
+                    .orElseThrow()
+                    .state();
+            check(
+                    found.declared() == topic.declared
+                            && found.partitions() == partitionsWith(first).size()
+                            && found.cursors().equals(topic.cursors)
+                            && found.queues().equals(topic.queues),
+                    "a queue or cursor of a topic belongs to the topic",
+                    () -> first.name + " has " + found + ", expected " + topic.cursors + " and " + topic.queues);
+        });
+    }
+}

@@ -1,0 +1,213 @@
+package io.walnut.cli.interfaces;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.client.AppendCondition;
+import io.walnut.client.Appended;
+import io.walnut.client.Job;
+import io.walnut.client.JobQueue;
+import io.walnut.client.LogAppend;
+import io.walnut.client.LogDetails;
+import io.walnut.client.LogReader;
+import io.walnut.client.LogSettings;
+import io.walnut.client.OffsetSelector;
+import io.walnut.client.PartitionedLog;
+import io.walnut.client.QueueSettings;
+import io.walnut.client.Record;
+import io.walnut.client.TopicReader;
+import io.walnut.client.TopicRecord;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.testing.Await;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Through its name, a topic gives the guarantees of one log, apart from order. */
+@Tag("full")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class TopicsByNameTest {
+    private static final LogSettings COMPACTED =
+            LogSettings.KEEP_ALL.withCompactByKey(true).withKeepDeletes(Duration.ofMillis(1));
+    private static final Duration LONG = Duration.ofSeconds(20);
+
+    private AllPorts ports;
+    private Walnut walnut;
+
+    @BeforeAll
+    void start(@TempDir Path directory) throws Exception {
+        ports = new AllPorts(directory, 1);
+        walnut = ports.java;
+    }
+
+    @AfterAll
+    void stop() {
+        ports.close();
+    }
+
+    private PartitionedLog create(String name, int partitions, LogSettings settings) {
+        PartitionedLog topic = walnut.partitioned(name);
+        topic.create(partitions, settings);
+        return topic;
+    }
+
+    private static Record put(String key, String value) {
+        return Record.of(key.getBytes(UTF_8), value.getBytes(UTF_8));
+    }
+
+    private static List<Record> puts(String value) {
+        return IntStream.range(0, 20).mapToObj(key -> put("k" + key, value)).toList();
+    }
+
+    private List<String> values(String log) {
+        List<String> values = new ArrayList<>();
+        try (LogReader reader = walnut.read(log, 0)) {
+            reader.forEach(
+                    stored -> values.add(stored.record().isDelete() ? "delete" : new String(stored.value(), UTF_8)));
+        }
+        return values;
+    }
+
+    @Test
+    void aCallOfTheJavaClientTakesTheNameOrNamesTheCallToUse() {
+        PartitionedLog topic = create("calls", 3, LogSettings.KEEP_ALL);
+        walnut.createLog("jobs");
+        walnut.append("jobs", put("a", "job"));
+        JobQueue queue = walnut.queue("jobs", "q");
+        queue.create();
+
+        assertThat(walnut.appendAll(List.of(
+                        new LogAppend("calls", new AppendCondition(-1, 0), puts("v")),
+                        LogAppend.to("jobs", put("b", "job")))))
+                .hasSize(2);
+        walnut.appendAsync("calls", AppendCondition.idempotencyKey("once"), put("a", "v"))
+                .join();
+        queue.ack(queue.take(1, LONG).getFirst(), LogAppend.to("calls", put("a", "result")));
+        walnut.alter("calls", LogSettings.UNCHANGED.withMaxRecords(500));
+        topic.commitCursor("c", topic.offsets(OffsetSelector.START));
+        walnut.fence("calls", 4);
+        topic.grow(4);
+
+        assertThat(topic.describe().topic().recordCount()).isEqualTo(22);
+        LogDetails added = walnut.details("calls/3");
+        assertThat(List.of(added.settings().maxRecords(), added.writerEpoch())).containsExactly(500L, 4L);
+        assertThat(added.cursors()).containsOnlyKeys("c");
+        walnut.removeCursor("calls", "c");
+        assertThat(topic.describe().lag()).isEmpty();
+        for (Runnable call : List.<Runnable>of(
+                () -> walnut.describe("calls"),
+                () -> values("calls"),
+                () -> walnut.tail("calls", 0).iterator().forEachRemaining(record -> {}),
+                () -> walnut.appendAsync("calls", put("a", "v")).join(),
+                () -> walnut.resume("calls", "producer"),
+                () -> walnut.seal("calls"),
+                () -> walnut.trim("calls", 0),
+                () -> walnut.compact("calls"),
+                () -> walnut.offsetAt("calls", Instant.EPOCH),
+                () -> walnut.commitCursor("calls", "c", 0),
+                () -> walnut.leaseCursor("calls", "c", "me", LONG))) {
+            assertThatThrownBy(call::run)
+                    .hasMessageContainingAll("but a topic", "'calls/0'", "walnut.partitioned(name)");
+        }
+        assertThat(ports.run("", "log seal calls").err())
+                .contains("but a topic")
+                .doesNotContain("Java");
+    }
+
+    @Test
+    void anIdempotencyKeyIsUsedOnceAcrossAnyGrowthAndWithAnyRecordKey() {
+        PartitionedLog topic = create("once", 1, LogSettings.KEEP_ALL);
+        Map<String, Map<String, Appended>> firsts = new HashMap<>();
+        for (int size = 2; size < 40; size++) {
+            firsts.put("id" + size, topic.appendAll(AppendCondition.idempotencyKey("id" + size), puts("v")));
+            topic.grow(size);
+        }
+        firsts.forEach((id, first) -> {
+            Map<String, Appended> repeat = topic.appendAll(AppendCondition.idempotencyKey(id), puts("v"));
+            assertThat(repeat)
+                    .hasSameSizeAs(first)
+                    .allSatisfy((log, part) -> assertThat(part.firstOffset())
+                            .isEqualTo(first.get(log).firstOffset()));
+            assertThatThrownBy(() -> topic.append(AppendCondition.idempotencyKey(id), put("other", "v")))
+                    .isInstanceOf(WalnutException.IdempotencyConflict.class);
+        });
+        assertThat(topic.describe().topic().recordCount()).isEqualTo(38 * 20);
+    }
+
+    @Test
+    void kafkasClientsKeepTheLastRecordOfEachPartitionAndAGetKeepsTheLastOfAll() throws Exception {
+        PartitionedLog topic = create("both", 3, COMPACTED);
+        for (int partition = 0; partition < 3; partition++) {
+            ports.producer
+                    .send(new ProducerRecord<>("both", partition, "k", "v" + partition))
+                    .get();
+        }
+        ports.producer.send(new ProducerRecord<>("both", 1, "k", null)).get();
+        ports.producer.send(new ProducerRecord<>("both", 1, "alone", null)).get();
+        Await.await("the delete that hides nothing is gone", () -> {
+            topic.logs().forEach(walnut::compact);
+            return values("both/1").size() < 2;
+        });
+
+        assertThat(topic.logs().stream().map(this::values))
+                .containsExactly(List.of("v0"), List.of("delete"), List.of("v2"));
+        assertThat(topic.get("k".getBytes(UTF_8))).isEmpty();
+
+        topic.append(Record.delete("k".getBytes(UTF_8)));
+        Await.await("a delete through the name has removed the key everywhere", () -> {
+            topic.logs().forEach(walnut::compact);
+            return topic.describe().topic().recordCount() == 0;
+        });
+    }
+
+    @Test
+    void aWaitingTakeAndATailGetTheFirstRecordOfANewPartition() throws Exception {
+        PartitionedLog topic = create("waiting", 1, LogSettings.KEEP_ALL);
+        JobQueue queue = walnut.queue("waiting", "q");
+        queue.create();
+        try (TopicReader tail = topic.tail(topic.offsets(OffsetSelector.END))) {
+            assertThat(tail.poll(Duration.ofMillis(10))).isNull();
+            var take = CompletableFuture.supplyAsync(() -> queue.take(1, LONG));
+            assertThat(queue.take(1, Duration.ofMillis(300))).isEmpty();
+
+            topic.grow(2);
+            walnut.append("waiting/1", put("a", "new"));
+
+            assertThat(take.get()).extracting(Job::log).containsExactly("waiting/1");
+            assertThat(tail.poll(LONG)).extracting(TopicRecord::log).isEqualTo("waiting/1");
+        }
+    }
+
+    @Test
+    void aQueueOfOnePartitionIsNotThatOfTheTopic() {
+        PartitionedLog topic = create("parts", 2, LogSettings.KEEP_ALL);
+        topic.appendAll(new AppendCondition(-1, 0), puts("old"));
+        walnut.queue("parts/0", "q").create(QueueSettings.DEFAULTS, OffsetSelector.END);
+        JobQueue queue = walnut.queue("parts", "q");
+        assertThatThrownBy(() -> queue.take(1, Duration.ZERO)).hasMessageContaining("only 1 of the 2 partitions");
+
+        queue.create(QueueSettings.DEFAULTS, OffsetSelector.END);
+
+        assertThat(queue.take(1, Duration.ZERO)).isEmpty();
+        for (String log : topic.logs()) {
+            assertThatThrownBy(walnut.queue(log, "q")::delete).hasMessageContaining("covers all partitions");
+        }
+        queue.delete();
+        assertThat(topic.describe().lag()).isEmpty();
+    }
+}

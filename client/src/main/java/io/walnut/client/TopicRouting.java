@@ -1,0 +1,226 @@
+package io.walnut.client;
+
+import io.walnut.protocol.v1.AppendRequest;
+import io.walnut.protocol.v1.DescribeLogRequest;
+import io.walnut.protocol.v1.DescribeLogResponse;
+import io.walnut.protocol.v1.LogServiceGrpc;
+import io.walnut.protocol.v1.ReadConsistency;
+import io.walnut.protocol.v1.TopicPart;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/** Knows the partitions of a topic, and assigns records to them. Asks the leader only where that depends on earlier records. Thread-safe. */
+final class TopicRouting {
+    private static final Duration CACHE_TIME = Duration.ofSeconds(30);
+
+    /** The leader looks for the key of a delete in every partition. */
+    private static final int LOOKUPS_PER_CALL = 2_000;
+
+    private record Cached(List<String> logs, boolean compacted, Deadline expires) {}
+
+    /**
+     * The records that one log gets.
+     *
+     * @param copies how many of them are copies of deletes
+     * @param scope null unless the copies come last, and the keys and the writer epoch apply to the whole topic
+     */
+    record Part(LogAppend append, int copies, @Nullable TopicPart scope) {
+        boolean hasOwnRecords() {
+            return copies < append.records().size();
+        }
+
+        AppendRequest request() {
+            var request = append.condition()
+                    .request(append.log(), BatchEncoder.encode(append.records().toArray(Record[]::new)));
+            return (scope == null
+                            ? request
+                            : request.setTopicPart(scope.toBuilder().setCopies(copies)))
+                    .build();
+        }
+    }
+
+    private final ClusterAccess cluster;
+    private final String name;
+    private final TopicCalls calls;
+    private final AtomicInteger turn;
+    private volatile @Nullable Cached cached;
+
+    /** The last asynchronous append to each partition, until it has ended. */
+    private final Map<String, PendingBatch> inFlight = new ConcurrentHashMap<>();
+
+    TopicRouting(ClusterAccess cluster, String name, TopicCalls calls) {
+        this.cluster = cluster;
+        this.name = name;
+        this.calls = calls;
+        this.turn = new AtomicInteger(cluster.clock().random().nextInt());
+    }
+
+    List<String> logs() {
+        return known().logs;
+    }
+
+    void forget() {
+        Cached known = cached;
+        cached = known == null
+                ? null
+                : new Cached(known.logs, known.compacted, Deadline.in(Duration.ZERO, cluster.clock()));
+    }
+
+    private Cached known() {
+        Cached known = cached;
+        return known == null || known.expires.passed() ? load(Duration.ZERO, 0) : known;
+    }
+
+    /** Asks the cluster. A node of this release holds its answer back for up to {@code wait} while the topic has this many partitions. */
+    List<String> refresh(Duration wait, int partitions) {
+        return load(wait, partitions).logs;
+    }
+
+    private Cached load(Duration wait, int partitions) {
+        Cached before = cached;
+        DescribeLogResponse answer = new RetryingCaller(cluster)
+                .call(
+                        LogServiceGrpc.getDescribeLogMethod(),
+                        DescribeLogRequest.newBuilder()
+                                .setName(name)
+                                .setCountPartitions(true)
+                                .setWaitMs((int) wait.toMillis())
+                                .setKnownPartitions(partitions)
+                                .setConsistency(ReadConsistency.READ_CONSISTENCY_LINEARIZABLE)
+                                .build());
+        List<String> logs = answer.getPartitions() == 0
+                ? List.of(name)
+                : IntStream.range(0, answer.getPartitions())
+                        .mapToObj(number -> name + "/" + number)
+                        .toList();
+        if (before != null && before.logs.size() != logs.size()) {
+            awaitInFlight(); // the next record of a key may go to another partition, and must not overtake them
+        }
+        Cached loaded = new Cached(logs, answer.getCompactedPartitions(), Deadline.in(CACHE_TIME, cluster.clock()));
+        cached = loaded;
+        return loaded;
+    }
+
+    void noteInFlight(String log, PendingBatch batch) {
+        inFlight.put(log, batch);
+        CompletableFuture<?> unused = batch.future.whenComplete((appended, failure) -> inFlight.remove(log, batch));
+    }
+
+    /** Waits until the asynchronous appends so far have ended. Their failures belong to their callers. */
+    void awaitInFlight() {
+        for (var each : List.copyOf(inFlight.entrySet())) {
+            try {
+                Appended unused = each.getValue().await(each.getKey());
+            } catch (WalnutException e) {
+                if (Thread.currentThread().isInterrupted()) {
+                    throw ClientErrors.interrupted("append to topic '" + name + "'", false, null);
+                }
+            }
+        }
+    }
+
+    /**
+     * Groups records by partition, with the partition of the first record first. Records keep their order, and those without a key stay together.
+     *
+     * @param scoped whether the caller sends {@link Part#request}
+     */
+    List<Part> split(AppendCondition condition, List<Record> records, boolean scoped) {
+        Cached known = known();
+        if (condition.endOffset() != AppendCondition.ANYWHERE
+                && known.logs.size() > 1
+                && records.stream().anyMatch(record -> record.key().isEmpty())) {
+            throw ClientErrors.invalid(
+                    "an expected offset applies to one log, but a record without a key can go to any partition; name a partition such as '"
+                            + name + "/0'");
+        }
+        if (condition.hasKeys() && !records.isEmpty()) {
+            TopicCalls.Routes routes = calls.route(condition, records, scoped);
+            return group(condition, records, routes.logs(), routes.scope());
+        }
+        List<Record> deletes =
+                known.compacted ? records.stream().filter(Record::isDelete).toList() : List.of();
+        Deque<List<String>> holders = new ArrayDeque<>();
+        int perCall = Math.max(1, LOOKUPS_PER_CALL / known.logs.size());
+        for (int done = 0; done < deletes.size(); done += perCall) {
+            TopicCalls.Routes routes = calls.route(
+                    AppendCondition.NONE, deletes.subList(done, Math.min(deletes.size(), done + perCall)), false);
+            holders.addAll(routes.logs());
+            known = routes.partitions() == known.logs.size() ? known : load(Duration.ZERO, 0);
+        }
+        int withoutKey = turn.getAndIncrement();
+        List<List<String>> routes = new ArrayList<>();
+        for (Record record : records) {
+            int partitions = known.logs.size();
+            int own = record.key()
+                    .map(key -> PartitionedLog.partitionOf(key, partitions))
+                    .orElse(Math.floorMod(withoutKey, partitions));
+            Set<String> logs = new LinkedHashSet<>(List.of(known.logs.get(own)));
+            logs.addAll(record.isDelete() && !deletes.isEmpty() ? holders.remove() : List.of());
+            routes.add(List.copyOf(logs));
+        }
+        return group(
+                condition,
+                records,
+                routes,
+                scoped && !known.logs.contains(name) ? TopicPart.getDefaultInstance() : null);
+    }
+
+    /** @param routes the logs of each record, its own one first */
+    private List<Part> group(
+            AppendCondition condition, List<Record> records, List<List<String>> routes, @Nullable TopicPart scope) {
+        Map<String, List<Record>> byLog = new LinkedHashMap<>();
+        Map<String, List<Record>> copies = new HashMap<>();
+        String conditional = routes.isEmpty() ? name : routes.get(0).get(0);
+        for (int i = 0; i < records.size(); i++) {
+            Record record = records.get(i);
+            for (String log : routes.get(i)) {
+                List<Record> own = byLog.computeIfAbsent(log, unused -> new ArrayList<>());
+                boolean isCopy = !log.equals(routes.get(i).get(0));
+                if (isCopy) {
+                    copies.computeIfAbsent(log, unused -> new ArrayList<>()).add(record);
+                }
+                if (!isCopy || scope == null) {
+                    own.add(record);
+                }
+            }
+            if (record.key()
+                    .map(ByteBuffer::wrap)
+                    .filter(key -> key.equals(condition.key()))
+                    .isPresent()) {
+                conditional = routes.get(i).get(0);
+            }
+        }
+        if (condition.endOffset() != AppendCondition.ANYWHERE && byLog.size() > 1) {
+            throw ClientErrors.invalid(
+                    "an expected offset applies to one log, but the records belong to " + byLog.size()
+                            + " partitions; append one key at a time, or name a partition such as '" + name + "/0'");
+        }
+        var withoutKey = new AppendCondition(
+                AppendCondition.ANYWHERE, condition.writerEpoch(), condition.idempotencyKey(), null, -1);
+        List<Part> parts = new ArrayList<>();
+        for (var log : byLog.entrySet()) {
+            List<Record> copied = copies.getOrDefault(log.getKey(), List.of());
+            log.getValue().addAll(scope == null ? List.of() : copied);
+            parts.add(new Part(
+                    new LogAppend(
+                            log.getKey(), log.getKey().equals(conditional) ? condition : withoutKey, log.getValue()),
+                    copied.size(),
+                    scope));
+        }
+        return parts;
+    }
+}

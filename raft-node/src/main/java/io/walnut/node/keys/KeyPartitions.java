@@ -1,0 +1,34 @@
+package io.walnut.node.keys;
+
+import io.walnut.client.PartitionedLog;
+import io.walnut.wal.logs.TopicInfo;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/**
+ * Says where a topic can have the records of a key. The <i>home</i> of a key is the partition that Kafka's Java producer chooses. Other
+ * clients have other partitioners, and homes change when a topic grows.
+ */
+public final class KeyPartitions {
+    /** In a larger topic, only the present and the earlier homes of a key are searched. */
+    public static final int MAX_SEARCHED = 1_000;
+
+    private KeyPartitions() {}
+
+    public static int home(ByteBuffer key, int partitions) {
+        byte[] bytes = new byte[key.remaining()];
+        key.get(key.position(), bytes);
+        return PartitionedLog.partitionOf(bytes, Math.max(1, partitions));
+    }
+
+    /** Returns the partitions whose records of a key count. */
+    public static List<Integer> searched(TopicInfo topic, ByteBuffer key) {
+        return topic.partitions() <= MAX_SEARCHED
+                ? IntStream.range(0, topic.partitions()).boxed().toList()
+                : topic.state().sizes().stream()
+                        .map(size -> home(key, size))
+                        .distinct()
+                        .toList();
+    }
+}

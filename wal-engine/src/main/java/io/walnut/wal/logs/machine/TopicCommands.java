@@ -1,0 +1,259 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.TopicState;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.command.QueueRequest;
+import io.walnut.wal.logs.state.LogState;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps each {@link TopicState} in step with its partitions, and applies the commands on it. Does nothing before {@link
+ * StateVersion#STORED_TOPICS}. Used by the applying thread.
+ */
+final class TopicCommands {
+    private final LogStateMachine index;
+    private final Topics topics;
+
+    TopicCommands(LogStateMachine index) {
+        this.index = index;
+        this.topics = index.topics();
+    }
+
+    /** Stores the guessed topics. Runs once, just before the version rises. */
+    void adopt() {
+        index.byId.inOrder().forEachRemaining(first -> {
+            if (LogName.partitionNumber(first.name()) == 0) {
+                String name = LogName.parent(first.name());
+                store(first, topics.guess.atSwitch(name, first));
+                if (!first.topic().queues().isEmpty()) {
+                    topics.partitionsOf(first).forEach(log -> addCursors(first, log));
+                }
+            }
+        });
+    }
+
+    void store(LogState first, TopicState topic) {
+        if (!topic.equals(first.topic())) {
+            index.byId.beforeChange(first);
+            first.setTopic(topic);
+        }
+    }
+
+    /** Returns partition 0 of the stored topic whose next partition would have this name. */
+    private @Nullable LogState firstBefore(String name) {
+        int number = topics.areStored() ? LogName.partitionNumber(name) : -1;
+        LogState first = number < 1 ? null : topics.first(LogName.parent(name));
+        return first != null && number == first.topic().partitions() ? first : null;
+    }
+
+    /** Returns why no log of this name can be created on its own. */
+    Optional<Result> refuseCreation(String name, Map<Setting, Long> settings) {
+        int number = topics.areStored() ? LogName.partitionNumber(name) : -1;
+        LogState first = number < 1 ? null : topics.first(LogName.parent(name));
+        if (first == null) {
+            return Optional.empty();
+        }
+        int partitions = first.topic().partitions();
+        if (number == partitions) {
+            return refuseGrowth(first, number + 1)
+                    .or(() -> LogStateMachine.conflict(null, settingsOfNew(name, settings)));
+        }
+        return first.topic().declared()
+                ? refusal("'" + name + "' would leave a hole in the topic '" + LogName.parent(name)
+                        + "', whose next partition is " + partitions + "; add partitions with 'walnut log grow'")
+                : Optional.empty();
+    }
+
+    Optional<Result> refuseGrowth(LogState first, int partitions) {
+        return first.topic()
+                .queueAgainst(partitions)
+                .flatMap(queue -> refusal("topic '" + LogName.parent(first.name()) + "' would have " + partitions
+                        + " partitions, but its queue '" + queue + "' can have at most "
+                        + TopicState.MAX_QUEUE_PARTITIONS
+                        + "; add fewer, or remove the queue"));
+    }
+
+    /** Returns the settings of a log that is created on its own: those that were asked for, and otherwise those of its topic. */
+    Map<Setting, Long> settingsOfNew(String name, Map<Setting, Long> asked) {
+        LogState first = firstBefore(name);
+        if (first == null || !first.topic().declared()) {
+            return asked;
+        }
+        Map<Setting, Long> settings = settingsOfNew(first, topics.partitionsOf(first));
+        asked.forEach(
+                (setting, value) -> settings.merge(setting, value, (inherited, own) -> own == 0 ? inherited : own));
+        return settings;
+    }
+
+    /** A value that all partitions have been given one by one counts as that of the topic. */
+    Map<Setting, Long> settingsOfNew(LogState first, List<LogState> partitions) {
+        Map<Setting, Long> own = first.policy().values(first.settings());
+        Map<Setting, Long> settings = new EnumMap<>(own);
+        for (LogState log : first.topic().declared() ? partitions : List.<LogState>of()) {
+            if (!log.policy().equals(first.policy()) || !log.settings().equals(first.settings())) {
+                log.policy().values(log.settings()).forEach((setting, value) -> {
+                    if (!value.equals(own.get(setting))) {
+                        settings.put(setting, first.topic().settings().getOrDefault(setting, 0L));
+                    }
+                });
+            }
+        }
+        return settings;
+    }
+
+    /** The same holds for the writer epoch. */
+    long writerEpoch(List<LogState> partitions) {
+        return partitions.stream().mapToLong(LogState::writerEpoch).min().orElseThrow();
+    }
+
+    /** Publishes a log that was created on its own. It joins its topic, together with the numbered logs that follow it. */
+    void publish(LogState log) {
+        LogState first = topics.areStored() && LogName.partitionNumber(log.name()) == 0 ? log : firstBefore(log.name());
+        if (first == null) {
+            index.publish(log);
+            wakeReaders(log);
+            return;
+        }
+        if (first.topic().declared()) {
+            equip(first, log, writerEpoch(topics.partitionsOf(first)));
+        } else {
+            equip(first, log, first.topic().writerEpoch());
+        }
+        String name = LogName.parent(log.name());
+        int count = LogName.partitionNumber(log.name()) + 1;
+        for (LogState next; count < LogSeries.MAX_LOGS && (next = index.log(name + "/" + count)) != null; count++) {
+            addCursors(first, next);
+            raise(next, first.topic().writerEpoch());
+            index.keys.writes.forget(); // its earlier writes were not recorded for the topic
+        }
+        if (first.equals(log)) {
+            log.setTopic(log.topic().withPartitions(count));
+            index.publish(log);
+        } else {
+            index.publish(log);
+            store(first, first.topic().withPartitions(count));
+        }
+    }
+
+    /** Those who wait for new partitions watch partition 0, which an older state leaves unchanged. */
+    void wakeReaders(LogState added) {
+        LogState first = LogName.partitionNumber(added.name()) < 1 ? null : topics.first(LogName.parent(added.name()));
+        if (first != null) {
+            index.byId.changed.add(first);
+        }
+    }
+
+    /** Gives a log that is not published yet the cursors and queues of its topic, and a writer epoch. */
+    void equip(LogState first, LogState log, long epoch) {
+        if (epoch != Command.NO_EPOCH) {
+            boolean _ = log.fence(epoch);
+        }
+        first.topic().cursors().forEach(cursor -> log.commitCursor(cursor, 0));
+        first.topic().queues().forEach((queue, settings) -> QueueCommands.create(log, queue, settings, 0));
+    }
+
+    /** A cursor that an existing log cannot get, or uses in another way, no longer belongs to the topic. */
+    private void addCursors(LogState first, LogState log) {
+        TopicState topic = first.topic();
+        for (String cursor : new TreeSet<>(topic.cursors())) {
+            index.byId.beforeChange(log);
+            if (!log.cursors().containsKey(cursor) && !log.commitCursor(cursor, log.startOffset())) {
+                store(first, first.topic().without(cursor));
+            }
+        }
+        new TreeMap<>(topic.queues()).forEach((queue, settings) -> {
+            if (!log.queues().containsKey(queue)) {
+                index.byId.beforeChange(log);
+                if (index.queues.configure(new QueueRequest.Configure(log.id, queue, settings, 0), index.timeMs())
+                        != null) {
+                    store(first, first.topic().without(queue));
+                }
+            }
+        });
+    }
+
+    /** Returns why a log cannot be deleted on its own. */
+    Optional<Result> refuseDeletion(LogState log) {
+        LogState first = topics.firstOf(log);
+        return first != null
+                        && first.topic().declared()
+                        && LogName.partitionNumber(log.name()) < first.topic().partitions() - 1
+                ? refusal("log '" + log.name() + "' is a partition of a topic, and not its last one; trim it instead")
+                : Optional.empty();
+    }
+
+    /** Ends the topic before a log that is about to be deleted on its own. */
+    void leave(LogState log) {
+        LogState first = topics.firstOf(log);
+        if (first != null && !first.equals(log)) {
+            store(first, first.topic().withPartitions(LogName.partitionNumber(log.name())));
+            index.keys.writes.forget();
+        }
+    }
+
+    Result declare(List<LogState> partitions, boolean declared) {
+        LogState first = partitions.getFirst();
+        if (declared != first.topic().declared()) {
+            store(
+                    first,
+                    first.topic()
+                            .withDeclared(declared, first.policy().values(first.settings()))
+                            .withWriterEpoch(0));
+        }
+        return LogStateMachine.done(first);
+    }
+
+    Result fence(List<LogState> partitions, long epoch) {
+        LogState first = partitions.getFirst();
+        long current = writerEpoch(partitions);
+        if (epoch < current) {
+            return LogStateMachine.rejected(
+                    Reason.FENCED,
+                    "topic '" + LogName.parent(first.name()) + "' has a writer in epoch " + current
+                            + "; it cannot go back to epoch " + epoch,
+                    first,
+                    current);
+        }
+        partitions.forEach(log -> raise(log, epoch));
+        store(first, first.topic().withWriterEpoch(epoch));
+        return LogStateMachine.done(first);
+    }
+
+    /** Fences the other partitions after a batch that was appended through the name of a declared topic. */
+    void appended(LogState log, long epoch) {
+        LogState first = epoch == Command.NO_EPOCH ? null : topics.firstOf(log);
+        if (first != null && first.topic().declared() && epoch > first.topic().writerEpoch()) {
+            Result _ = fence(topics.partitionsOf(first), epoch);
+        }
+    }
+
+    private void raise(LogState log, long epoch) {
+        if (epoch > log.writerEpoch()) {
+            index.byId.beforeChange(log);
+            Result _ = index.fence(log, epoch);
+        }
+    }
+
+    /** Notes that an import has replaced the writer epoch of a log. */
+    void epochReplaced(LogState log) {
+        LogState first = topics.firstOf(log);
+        if (first != null && log.writerEpoch() < first.topic().writerEpoch()) {
+            store(first, first.topic().withWriterEpoch(log.writerEpoch()));
+        }
+    }
+
+    static Optional<Result> refusal(String message) {
+        return Optional.of(LogStateMachine.rejected(Reason.TOPIC_CONFLICT, message));
+    }
+}

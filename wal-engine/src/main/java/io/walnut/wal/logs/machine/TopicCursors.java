@@ -1,0 +1,124 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.QueueSettings;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.TopicState;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.QueueRequest;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.state.JobQueue;
+import io.walnut.wal.logs.state.LogState;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Creates, changes and removes the cursors and queues of a topic, in all partitions or none. Used by the applying thread. */
+final class TopicCursors {
+    private final LogStateMachine index;
+    private final Topics topics;
+    private final TopicCommands entries;
+
+    TopicCursors(LogStateMachine index, TopicCommands entries) {
+        this.index = index;
+        this.topics = index.topics();
+        this.entries = entries;
+    }
+
+    Result configure(List<LogState> partitions, Command.ConfigureTopicQueue command) {
+        LogState first = partitions.getFirst();
+        String queue = command.queue();
+        TopicState next = first.topic().withQueue(queue, command.settings());
+        if (partitions.size() > TopicState.MAX_QUEUE_PARTITIONS
+                && !queue.startsWith(TopicState.SHARE_PREFIX)
+                && !first.topic().queues().containsKey(queue)) {
+            return TopicCommands.refusal("topic '" + command.series().name() + "' has " + partitions.size()
+                            + " partitions; a queue can have at most " + TopicState.MAX_QUEUE_PARTITIONS)
+                    .orElseThrow();
+        }
+        for (LogState log : partitions) {
+            index.byId.beforeChange(log);
+            Result refused = QueueCommands.refuseQueue(log, queue, command.timestampMs());
+            if (refused != null) {
+                return refused;
+            }
+        }
+        for (int number = 0; number < partitions.size(); number++) {
+            long start = number < command.startOffsets().size()
+                    ? command.startOffsets().get(number)
+                    : 0;
+            Result _ = index.queues.configure(
+                    new QueueRequest.Configure(partitions.get(number).id, queue, command.settings(), start),
+                    command.timestampMs());
+        }
+        entries.store(first, next);
+        return LogStateMachine.done(first);
+    }
+
+    Result move(List<LogState> partitions, Command.MoveTopicCursor command) {
+        LogState first = partitions.getFirst();
+        String cursor = command.cursor();
+        long nowMs = command.timestampMs();
+        boolean removes = command.offsets().isEmpty();
+        List<Command.CursorMove> moves = new ArrayList<>();
+        List<QueueRequest.Reset> resets = new ArrayList<>();
+        for (int number = 0; number < partitions.size(); number++) {
+            LogState log = partitions.get(number);
+            long offset = removes ? Command.NO_CURSOR : command.offsets().get(number);
+            if (!removes && command.resetsQueue() && log.queues().containsKey(cursor)) {
+                Result locked =
+                        CursorCommands.refusal(log, log.withCursors(cursors -> cursors.checkUnlocked(cursor, nowMs)));
+                if (locked != null) {
+                    return locked;
+                }
+                resets.add(new QueueRequest.Reset(log.id, cursor, offset, OffsetRanges.NONE));
+            } else if (!removes || log.cursors().containsKey(cursor)) {
+                moves.add(new Command.CursorMove(log.id, cursor, Command.ANY_OFFSET, offset, Command.NO_EPOCH));
+            }
+        }
+        Result refused = index.cursors.move(moves, nowMs);
+        if (refused != null) {
+            return refused;
+        }
+        resets.forEach(reset -> index.queues.reset(reset, nowMs));
+        entries.store(
+                first, removes ? first.topic().without(cursor) : first.topic().withCursor(cursor));
+        return LogStateMachine.done(first);
+    }
+
+    /** Lets a queue belong to the topic once all partitions have been given it one by one, and likewise new settings. */
+    void queueConfigured(LogState log, String queue) {
+        LogState first = topics.firstOf(log);
+        QueueSettings settings = first == null ? null : settings(first, queue);
+        if (first == null
+                || settings == null
+                || settings.equals(first.topic().queues().get(queue))) {
+            return;
+        }
+        boolean isNew = !first.topic().queues().containsKey(queue);
+        String name = LogName.parent(first.name());
+        // From the end, so that a program that goes through the partitions in order causes one lookup for each.
+        for (int number = first.topic().partitions() - 1; number > 0; number--) {
+            QueueSettings other = settings(Objects.requireNonNull(index.log(name + "/" + number)), queue);
+            if (isNew ? other == null : !settings.equals(other)) {
+                return;
+            }
+        }
+        entries.store(first, first.topic().withQueue(queue, settings));
+    }
+
+    private static @Nullable QueueSettings settings(LogState log, String queue) {
+        JobQueue jobs = log.queues().get(queue);
+        return jobs == null ? null : jobs.settings();
+    }
+
+    /** Notes that a cursor may have been removed from one log. The other partitions keep it as their own. */
+    void removed(long logId, String cursor) {
+        LogState log = index.byId.get(logId);
+        LogState first = log == null || log.cursors().containsKey(cursor) ? null : topics.firstOf(log);
+        if (first != null) {
+            entries.store(first, first.topic().without(cursor));
+        }
+    }
+}

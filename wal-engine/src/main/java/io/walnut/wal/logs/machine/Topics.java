@@ -1,0 +1,117 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.TopicInfo;
+import io.walnut.wal.logs.TopicState;
+import io.walnut.wal.logs.check.Violations;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.state.LogState;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the topics of a state. A topic is the logs {@code NAME/0}, {@code NAME/1} and so on, up to the first missing number, even if there
+ * is also a log {@code NAME}. Before {@link StateVersion#STORED_TOPICS}, the answers come from {@link TopicGuess}. Does no I/O. Thread-safe.
+ */
+public final class Topics {
+    private final LogStateMachine index;
+    final TopicGuess guess;
+
+    Topics(LogStateMachine index) {
+        this.index = index;
+        this.guess = new TopicGuess(index);
+    }
+
+    /** Returns whether the state stores its topics. */
+    public boolean areStored() {
+        return index.version() >= StateVersion.STORED_TOPICS;
+    }
+
+    public Optional<TopicInfo> find(String name) {
+        return Optional.ofNullable(first(name))
+                .map(first -> new TopicInfo(name, first.id, areStored() ? first.topic() : guess.recent(name, first)));
+    }
+
+    /** Returns the number of partitions, or 0. For an older state, this is quicker than {@link #find}. */
+    public int partitions(String name) {
+        LogState first = first(name);
+        return first == null ? 0 : areStored() ? first.topic().partitions() : guess.count(name);
+    }
+
+    /** Returns the topic of which a log is a partition. */
+    public Optional<TopicInfo> of(String log) {
+        int number = LogName.partitionNumber(log);
+        return number < 0 ? Optional.empty() : find(LogName.parent(log)).filter(topic -> number < topic.partitions());
+    }
+
+    /**
+     * Returns the topics whose partition 0 comes after a name, as they are or as the switch would store them. Looks at up to {@code limit}
+     * logs, and passes the name of the last one to {@code next} unless there are no more.
+     */
+    public List<TopicInfo> preview(String after, int limit, Consumer<String> next) {
+        List<LogState> logs = index.byName.list("", after, limit);
+        if (logs.size() == limit) {
+            next.accept(logs.getLast().name());
+        }
+        return logs.stream()
+                .filter(log -> LogName.partitionNumber(log.name()) == 0)
+                .map(first -> {
+                    String name = LogName.parent(first.name());
+                    return new TopicInfo(name, first.id, areStored() ? first.topic() : guess.atSwitch(name, first));
+                })
+                .toList();
+    }
+
+    /** Returns partition 0 of the stored topic of which a log is a partition. */
+    @Nullable
+    LogState firstOf(LogState log) {
+        String name = areStored() ? log.name() : "";
+        int number = LogName.partitionNumber(name);
+        LogState first = number < 0 ? null : first(LogName.parent(name));
+        return first != null && number < first.topic().partitions() ? first : null;
+    }
+
+    @Nullable
+    LogState first(String name) {
+        return index.log(name + "/0");
+    }
+
+    /** Returns the partitions of a stored topic. For the applying thread. */
+    List<LogState> partitionsOf(LogState first) {
+        String name = LogName.parent(first.name());
+        return IntStream.range(0, first.topic().partitions())
+                .mapToObj(number -> Objects.requireNonNull(index.log(name + "/" + number)))
+                .toList();
+    }
+
+    void checkInvariants(Violations violations, LogState log) {
+        TopicState topic = log.topic();
+        if (log.deleted || !areStored() || LogName.partitionNumber(log.name()) != 0) {
+            violations.check(topic.equals(TopicState.SINGLE), "only partition 0 stores a topic");
+            return;
+        }
+        String name = LogName.parent(log.name());
+        for (int number = 0; number <= Math.min(topic.partitions(), LogSeries.MAX_LOGS - 1); number++) {
+            LogState partition = index.log(name + "/" + number);
+            violations.check(
+                    (partition != null) == (number < topic.partitions()), "a topic ends at its first missing number");
+            if (partition != null) {
+                violations.check(
+                        partition.writerEpoch() >= topic.writerEpoch(),
+                        "a partition has the writer epoch of its topic");
+                violations.check(
+                        partition.cursors().keySet().containsAll(topic.cursors())
+                                && partition
+                                        .queues()
+                                        .keySet()
+                                        .containsAll(topic.queues().keySet()),
+                        "a partition has the cursors and queues of its topic");
+            }
+        }
+    }
+}
