@@ -146,7 +146,7 @@ final class LogMaintenance implements AutoCloseable {
     /** Does not block. After a failure, the next run proposes the same keys again. */
     private void storeIdempotencyKeys() {
         List<Command.AppendItem> due =
-                storingKeys.isDone() ? IdempotencyLog.dueBatches(pages.index(), entryBytes) : List.of();
+                storingKeys.isDone() ? IdempotencyLog.dueBatches(pages.state(), entryBytes) : List.of();
         if (!due.isEmpty()) {
             group.clock().now().ifPresent(now -> storingKeys = leader.submit(new Command.Append(now.millis(), due)));
         }
@@ -155,7 +155,7 @@ final class LogMaintenance implements AutoCloseable {
     /** Deleting a log must remain a way out of a full disk or heap. Without a store, no sweep would ever forget it. Does not block. */
     private void forgetDeletedLogs(boolean hasStore) {
         if (forgetting.isDone()
-                && pages.index().deletedLogs().size() > 0
+                && pages.state().deletedLogs().size() > 0
                 && (!hasStore
                         || leader.freeSpace().isFull()
                         || leader.heap().usage().bytes()
@@ -167,7 +167,7 @@ final class LogMaintenance implements AutoCloseable {
     private Optional<Command.Rewind> dueRewind() {
         return group.clock()
                 .now()
-                .filter(now -> now.agreed() && pages.index().needsRewind(now.millis()))
+                .filter(now -> now.agreed() && pages.state().needsRewind(now.millis()))
                 .map(now -> new Command.Rewind(now.millis()));
     }
 

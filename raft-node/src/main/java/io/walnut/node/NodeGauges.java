@@ -150,13 +150,13 @@ final class NodeGauges {
                         .map(pause -> Sample.of(pause.toNanos() / 1e9))
                         .toList());
         metrics.gauge(
-                Metric.WALNUT_INDEX_FILES, () -> group.logs().pages().index().fileCount());
+                Metric.WALNUT_INDEX_FILES, () -> group.logs().pages().state().batches().fileCount());
         metrics.gauge(
                 Metric.WALNUT_INDEX_REPAIRED_FILES,
                 () -> group.logs().indexFiles().map(IndexMaintenance::repairs).orElse(0L));
         metrics.gauge(
                 Metric.WALNUT_STATE_BROKEN_INVARIANTS,
-                () -> group.logs().pages().index().violations().size());
+                () -> group.logs().pages().state().violations().size());
         metrics.gauge(Metric.WALNUT_STATE_VERSION, () -> group.logs().version());
         metrics.gauge(
                 Metric.WALNUT_INDEX_SIZE_BYTES,

@@ -25,7 +25,7 @@ class BrokenInvariantTest {
 
             Field nextLogId = LogStateMachine.class.getDeclaredField("nextLogId");
             nextLogId.setAccessible(true);
-            nextLogId.setLong(cluster.member(1).logs().pages().index(), 1);
+            nextLogId.setLong(cluster.member(1).logs().pages().state(), 1);
             cluster.append("a", 1, 10);
             cluster.append("a", 2, 10);
 

@@ -44,15 +44,15 @@ class ClusterIndexTest {
         }
     }
 
-    private static LogStateMachine index(StorageCluster cluster, int n) {
-        return cluster.member(n).logs().pages().index();
+    private static LogStateMachine state(StorageCluster cluster, int n) {
+        return cluster.member(n).logs().pages().state();
     }
 
     private static void awaitFiles(StorageCluster cluster) throws InterruptedException {
         cluster.settle();
         await(
                 "the batches are in files",
-                () -> cluster.running().stream().allMatch(n -> index(cluster, n).batchesInHeap() < HEAP_BATCHES));
+                () -> cluster.running().stream().allMatch(n -> state(cluster, n).batches().inHeap() < HEAP_BATCHES));
     }
 
     private static List<Path> indexFiles(Path directory) throws IOException {

@@ -100,11 +100,11 @@ final class FinalChecks {
     static void afterDeletion(Scene scene) throws IOException {
         for (SimulatedNode node : scene.group.nodes) {
             LogStateMachine state =
-                    node.running().orElseThrow().member().logs().pages().index();
+                    node.running().orElseThrow().member().logs().pages().state();
             node.takeSnapshot();
             check(
                     state.heapUsage().bytes() - state.access().heapBytes()
-                            <= (state.size() - state.namedLogs()) * EMPTY_LOG_BYTES,
+                            <= (state.logs().size() - state.logs().namedLogs()) * EMPTY_LOG_BYTES,
                     "the heap ends empty",
                     () -> node.id + " " + state.heapUsage());
             check(
@@ -124,7 +124,7 @@ final class FinalChecks {
 
     private static void checkFiles(SimulatedNode node, LogStateMachine state) throws IOException {
         List<String> keyFiles = names(node.keyDirectory());
-        String internal = state.idempotencyLog().map(log -> log.id() + "-").orElse("none");
+        String internal = state.keys().idempotencyLog().map(log -> log.id() + "-").orElse("none");
         check(
                 keyFiles.stream().allMatch(name -> name.startsWith(internal)),
                 "the files of deleted logs go",

@@ -60,7 +60,7 @@ final class AnswerLoss {
         return log.endOffset()
                 + Math.min(
                         log.endOffset(),
-                        logs.pages().index().stableOffset(log.id()).orElse(Long.MAX_VALUE));
+                        logs.pages().state().transactions().stableOffset(log.id()).orElse(Long.MAX_VALUE));
     }
 
     @Override

@@ -66,7 +66,7 @@ final class InProcessNode implements AutoCloseable {
             @Override
             public void changed(long logId) {
                 if (member.isReadyLeader()) {
-                    logs.pages().index().describe(logId).ifPresent(log -> onApplied.accept(logs, log));
+                    logs.pages().state().logs().describe(logId).ifPresent(log -> onApplied.accept(logs, log));
                 }
             }
         });

@@ -45,6 +45,6 @@ public class KafkaBugs extends BugHelper {
         return end.endsEpoch()
                 ? new Result.Initialized(new ProducerEpoch(
                         end.producer().producerId(), end.producer().epoch() + 1))
-                : new Result.Appends(List.of());
+                : Result.applied();
     }
 }

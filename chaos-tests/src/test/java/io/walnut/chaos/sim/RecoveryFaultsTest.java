@@ -227,13 +227,13 @@ class RecoveryFaultsTest {
         assertThat(walnut.append("day", once, brief).duplicate()).isTrue();
         assertThat(walnut.cursors("day").getFirst().leaseOwner()).isEqualTo("first");
         assertThat(cluster.nodes()).allMatch(this::hasKey);
-        assertThat(leader.logs().pages().index().heapUsage().producers().count())
+        assertThat(leader.logs().pages().state().heapUsage().producers().count())
                 .isPositive();
 
         cluster.advanceTime(DAY);
 
         assertThat(cluster.nodes()).noneMatch(this::hasKey);
-        assertThat(leader.logs().pages().index().heapUsage().producers().count())
+        assertThat(leader.logs().pages().state().heapUsage().producers().count())
                 .isZero();
         assertThat(walnut.cursors("day").getFirst().leaseOwner()).isNull();
         var _ = walnut.leaseCursor("day", "reader", "second", Duration.ofMinutes(30));

@@ -33,7 +33,7 @@ public final class HiddenValues {
     /** For the lookups in one partition. */
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-    private final Supplier<LogStateMachine> index;
+    private final Supplier<LogStateMachine> state;
     private final KeyIndex keys;
     private final Environment environment;
 
@@ -42,22 +42,22 @@ public final class HiddenValues {
 
     private record Hashed(KeyHash hash, Candidate record) {}
 
-    public HiddenValues(Supplier<LogStateMachine> index, KeyIndex keys, Environment environment) {
-        this.index = index;
+    public HiddenValues(Supplier<LogStateMachine> state, KeyIndex keys, Environment environment) {
+        this.state = state;
         this.keys = keys;
         this.environment = environment;
     }
 
     /** Returns the declared topic with several partitions to which a log belongs. */
     public static Optional<TopicInfo> topicOf(LogStateMachine state, long logId) {
-        return state.describe(logId)
+        return state.logs().describe(logId)
                 .flatMap(log -> state.topics().of(log.name()))
                 .filter(topic -> topic.state().declared() && topic.partitions() > 1);
     }
 
     /** Returns the offsets of the candidates that hide a value, or may do so. */
     public Set<Long> hiding(long logId, List<Candidate> candidates) throws IOException {
-        LogStateMachine state = index.get();
+        LogStateMachine state = this.state.get();
         TopicInfo topic = topicOf(state, logId).orElse(null);
         Set<Long> hiding = new HashSet<>();
         if (topic == null) {
@@ -78,8 +78,8 @@ public final class HiddenValues {
                             .add(each)));
         }
         for (var partition : byPartition.entrySet()) {
-            LogInfo other = state.describe(topic.partition(partition.getKey())).orElse(null);
-            if (other != null && other.id() != logId && state.policy(other.id()).compactByKey()) {
+            LogInfo other = state.logs().describe(topic.partition(partition.getKey())).orElse(null);
+            if (other != null && other.id() != logId && state.logs().policy(other.id()).compactByKey()) {
                 search(state, logId, other, partition.getValue(), hiding);
             }
         }
@@ -89,8 +89,8 @@ public final class HiddenValues {
     private void search(LogStateMachine state, long logId, LogInfo other, List<Hashed> sorted, Set<Long> hiding)
             throws IOException {
         // An open transaction hides records that may have any key, and that may be older than a candidate.
-        long stable = state.stableOffset(other.id()).orElse(other.endOffset());
-        Optional<WriteOrder> unstable = state.locate(other.id(), stable, 1).stream()
+        long stable = state.transactions().stableOffset(other.id()).orElse(other.endOffset());
+        Optional<WriteOrder> unstable = state.batches().locate(other.id(), stable, 1).stream()
                 .findFirst()
                 .map(batch -> new WriteOrder(batch.lsn(), false, 0));
         try {

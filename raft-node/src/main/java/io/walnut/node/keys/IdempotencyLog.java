@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.CRC32C;
 
-/** Writes and reads the records of {@link LogStateMachine#idempotencyLog}. */
+/** Writes and reads the records of {@code Keys.idempotencyLog}. */
 public final class IdempotencyLog {
     /** A lookup that finds a key reads its whole batch. */
     private static final int BATCH_RECORDS = 256;
@@ -28,13 +28,13 @@ public final class IdempotencyLog {
      * Returns the batches that store the keys which are only in the heap, or none if these are few. The batches are conditional, so
      * a command that is repeated or delayed has no effect.
      */
-    public static List<Command.AppendItem> dueBatches(LogStateMachine index, int entryBytes) {
-        LogInfo log = index.idempotencyLog().orElse(null);
+    public static List<Command.AppendItem> dueBatches(LogStateMachine state, int entryBytes) {
+        LogInfo log = state.keys().idempotencyLog().orElse(null);
         if (log == null) {
             return List.of();
         }
         List<FirstAppend> due =
-                index.firstAppendsToStore(log.endOffset(), Math.min(COMMAND_RECORDS, entryBytes / RECORD_BYTES));
+                state.keys().firstAppendsToStore(log.endOffset(), Math.min(COMMAND_RECORDS, entryBytes / RECORD_BYTES));
         List<Command.AppendItem> batches = new ArrayList<>();
         for (int from = 0; from < due.size(); from += BATCH_RECORDS) {
             BatchWriter batch = new BatchWriter();

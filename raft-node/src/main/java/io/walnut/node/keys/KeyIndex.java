@@ -112,7 +112,7 @@ public final class KeyIndex implements AutoCloseable {
             throws IOException, TimeoutException, InterruptedException {
         KeyHash hash = KeyHash.of(key);
         do {
-            LiveRecords before = LiveRecords.of(pages.index(), logId);
+            LiveRecords before = LiveRecords.of(pages.state(), logId);
             if (before == null) {
                 return Optional.empty();
             }
@@ -144,7 +144,7 @@ public final class KeyIndex implements AutoCloseable {
     long[] newestOffsets(long logId, List<KeyHash> keys, long deadlineNanos)
             throws IOException, TimeoutException, InterruptedException {
         do {
-            LiveRecords live = LiveRecords.of(pages.index(), logId);
+            LiveRecords live = LiveRecords.of(pages.state(), logId);
             long[] offsets = live == null ? absent(keys.size()) : find(live, keys, deadlineNanos);
             if (offsets != null) {
                 return offsets;
@@ -168,7 +168,7 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     private boolean hasLostRecords(LiveRecords before) {
-        LiveRecords now = LiveRecords.of(pages.index(), before.log().id());
+        LiveRecords now = LiveRecords.of(pages.state(), before.log().id());
         return now == null || now.removals() != before.removals();
     }
 
@@ -213,7 +213,7 @@ public final class KeyIndex implements AutoCloseable {
     /** Returns the keys from an offset up to the stable offset, or null if they are too many. */
     private @Nullable HeapKeys completeTail(LiveRecords live, long from, long deadlineNanos) throws IOException {
         long logId = live.log().id();
-        long end = pages.index().stableOffset(logId).orElse(0);
+        long end = pages.state().transactions().stableOffset(logId).orElse(0);
         HeapKeys tail = takeTail(logId, from);
         if (tail.offsets.size() == HeapKeys.maxKeys() && live.count(from, end) < HeapKeys.maxKeys()) {
             // It is full of removed records. The live ones may be too few for the indexer to ever write a file.
@@ -263,8 +263,8 @@ public final class KeyIndex implements AutoCloseable {
 
     /** Returns whether a key may have a record from the stable offset on, where an open transaction hides it from readers. */
     public boolean mayHaveUnstableRecord(long logId, ByteBuffer key, long deadlineNanos) throws IOException {
-        long end = pages.index().describe(logId).map(LogInfo::endOffset).orElse(0L);
-        long stable = pages.index().stableOffset(logId).orElse(end);
+        long end = pages.state().logs().describe(logId).map(LogInfo::endOffset).orElse(0L);
+        long stable = pages.state().transactions().stableOffset(logId).orElse(end);
         return new RecordScan(pages, logId)
                         .visit(
                                 stable,

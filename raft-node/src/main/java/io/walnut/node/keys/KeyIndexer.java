@@ -99,7 +99,7 @@ final class KeyIndexer implements LogStateMachine.Listener {
         loaded = true;
         if (allChanged.getAndSet(false)) {
             changed.addAll(files.keySet());
-            pages.index().ids().stream().filter(this::isIndexed).forEach(changed::add);
+            pages.state().logs().ids().stream().filter(this::isIndexed).forEach(changed::add);
         }
         dropDamaged();
         boolean more = false;
@@ -128,9 +128,9 @@ final class KeyIndexer implements LogStateMachine.Listener {
     }
 
     private boolean isIndexed(long logId) {
-        LogStateMachine index = pages.index();
-        return index.policy(logId).compactByKey()
-                || index.idempotencyLog().filter(log -> log.id() == logId).isPresent();
+        LogStateMachine state = pages.state();
+        return state.logs().policy(logId).compactByKey()
+                || state.keys().idempotencyLog().filter(log -> log.id() == logId).isPresent();
     }
 
     private void dropDamaged() throws IOException {
@@ -148,13 +148,13 @@ final class KeyIndexer implements LogStateMachine.Listener {
 
     /** Writes at most one new file, and merges. Returns whether the log needs another turn at once. */
     private boolean update(long logId) throws IOException {
-        LiveRecords live = isIndexed(logId) ? LiveRecords.of(pages.index(), logId) : null;
+        LiveRecords live = isIndexed(logId) ? LiveRecords.of(pages.state(), logId) : null;
         if (live == null) {
             publish(logId, List.of());
             return false;
         }
         List<KeyFile> list = new ArrayList<>(files(logId));
-        long end = pages.index().stableOffset(logId).orElse(0);
+        long end = pages.state().transactions().stableOffset(logId).orElse(0);
         boolean more = false;
         if (needsFile(live, endOffset(list), end)) {
             HeapKeys keys = new HeapKeys(endOffset(list));
@@ -177,7 +177,7 @@ final class KeyIndexer implements LogStateMachine.Listener {
         long records = live.count(from, end);
         return records >= Threshold.KEY_FILE_RECORDS.or(MIN_RECORDS)
                 || (records > 0
-                        && pages.index().locate(live.log().id(), from, (int) records).stream()
+                        && pages.state().batches().locate(live.log().id(), from, (int) records).stream()
                                         .mapToLong(BatchLocation::bytes)
                                         .sum()
                                 >= MIN_BYTES);
@@ -239,14 +239,14 @@ final class KeyIndexer implements LogStateMachine.Listener {
     }
 
     private boolean matchesLog(KeyFile.Range range) {
-        LiveRecords live = LiveRecords.of(pages.index(), range.logId());
+        LiveRecords live = LiveRecords.of(pages.state(), range.logId());
         if (live == null
                 || live.log().createdMs() != range.createdMs()
                 || live.log().endOffset() < range.toOffset()) {
             return false;
         }
         long later =
-                pages.index().offsetAt(range.logId(), range.lastAppendMs() + 1).orElse(0L);
+                pages.state().batches().offsetAt(range.logId(), range.lastAppendMs() + 1).orElse(0L);
         return live.count(Math.max(later, range.fromOffset()), range.toOffset()) == 0;
     }
 

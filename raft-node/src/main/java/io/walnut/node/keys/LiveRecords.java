@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 /** The offsets at which a log has records, at one moment. */
 record LiveRecords(LogInfo log, OffsetRanges removed) {
     /** Returns null if the log does not exist. */
-    static @Nullable LiveRecords of(LogStateMachine index, long logId) {
-        return index.span(logId, 0, 0)
+    static @Nullable LiveRecords of(LogStateMachine state, long logId) {
+        return state.batches().span(logId, 0, 0)
                 .map(span -> new LiveRecords(span.log(), span.compaction().removed()))
                 .orElse(null);
     }

@@ -16,10 +16,10 @@ public record WriteOrder(long lsn, boolean isValue, int slot) implements Compara
             .thenComparingInt(WriteOrder::slot);
 
     /** Empty if the record is gone. A compacted log has no archived records, so the index knows the entry of each. */
-    public static Optional<WriteOrder> of(LogStateMachine index, long logId, long offset, boolean isValue)
+    public static Optional<WriteOrder> of(LogStateMachine state, long logId, long offset, boolean isValue)
             throws IOException {
         try {
-            return index.locate(logId, offset, 1).stream()
+            return state.batches().locate(logId, offset, 1).stream()
                     .filter(batch -> batch.baseOffset() <= offset)
                     .findFirst()
                     .map(batch -> new WriteOrder(batch.lsn(), isValue, batch.slot()));

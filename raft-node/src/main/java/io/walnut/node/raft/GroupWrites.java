@@ -77,7 +77,7 @@ public final class GroupWrites {
         LogView view = logs;
         return view != null
                 && clock.now()
-                        .filter(now -> view.pages().index().isAheadOf(now.millis()))
+                        .filter(now -> view.pages().state().isAheadOf(now.millis()))
                         .isPresent();
     }
 
@@ -130,7 +130,7 @@ public final class GroupWrites {
 
         @Override
         public long stateTimeMs() {
-            return logs == null ? 0 : logs.pages().index().timeMs();
+            return logs == null ? 0 : logs.pages().state().timeMs();
         }
     }
 }

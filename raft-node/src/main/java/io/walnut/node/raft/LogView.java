@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * {@link GroupReads#readBarrier} is linearizable. Thread-safe.
  */
 public final class LogView {
-    private final LogsState state;
+    private final LogsState replicated;
     private final Entries entries;
     private volatile ArchiveReader archive = ArchiveReader.NONE;
 
@@ -34,19 +34,19 @@ public final class LogView {
         BatchReader.Source batches(@Nullable Consumer<Runnable> release);
     }
 
-    public LogView(LogsState state, Entries entries) {
-        this.state = state;
+    public LogView(LogsState replicated, Entries entries) {
+        this.replicated = replicated;
         this.entries = entries;
     }
 
     /** Returns the log with that name, if there is one. */
     public Optional<LogInfo> describe(String name) {
-        return state.index().describe(name);
+        return replicated.state().logs().describe(name);
     }
 
     /** Returns the same as {@link #describe}, with details that take longer to compute. */
     public Optional<LogDetails> details(String name) {
-        return state.index().details(name);
+        return replicated.state().logs().details(name);
     }
 
     /** Returns the offset of the first record appended at or after a time, or the end of the log. Empty if it is gone. */
@@ -56,22 +56,22 @@ public final class LogView {
 
     /** Returns the cursors of a log, sorted by name. */
     public Map<String, CursorState> cursors(String name) {
-        return state.index().cursors(name);
+        return replicated.state().logs().cursors(name);
     }
 
     /** Returns the version of the state, which says which commands all members know. */
     public int version() {
-        return state.index().version();
+        return replicated.state().version();
     }
 
     /** See {@link LogsState#needsIndexFiles}. */
     public boolean needsIndexFiles() {
-        return state.needsIndexFiles();
+        return replicated.needsIndexFiles();
     }
 
     /** Returns the maintenance of the index files. Empty until the state has a version with index files. */
     public Optional<IndexMaintenance> indexFiles() {
-        return state.maintenance();
+        return replicated.maintenance();
     }
 
     /** Lets the readers that are created from now on read archived records. */
@@ -81,7 +81,7 @@ public final class LogView {
 
     /** See {@link LogsState#applyPacksOnlyIf}. */
     public void applyPacksOnlyIf(Predicate<Command> condition) {
-        state.applyPacksOnlyIf(condition);
+        replicated.applyPacksOnlyIf(condition);
     }
 
     /** Returns a verified copy of the command in an entry. */
@@ -91,31 +91,31 @@ public final class LogView {
 
     /** Returns a reader of the records of logs. */
     public PageReader pages() {
-        return new PageReader(state::index, entries.batches(null), archive);
+        return new PageReader(replicated::state, entries.batches(null), archive);
     }
 
     /** Like {@link #pages()}, but pages may be views of mapped segments, valid until the tasks passed to {@code release} have run. */
     public PageReader pages(Consumer<Runnable> release) {
-        return new PageReader(state::index, entries.batches(release), archive);
+        return new PageReader(replicated::state, entries.batches(release), archive);
     }
 
     /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */
     public List<LogInfo> list(String prefix, String after, int limit) {
-        return state.index().list(prefix, after, limit);
+        return replicated.state().logs().list(prefix, after, limit);
     }
 
     /** Adds a listener, which stays in place when a snapshot is loaded. */
     public void addListener(LogStateMachine.Listener listener) {
-        state.addListener(listener);
+        replicated.addListener(listener);
     }
 
     public void removeListener(LogStateMachine.Listener listener) {
-        state.removeListener(listener);
+        replicated.removeListener(listener);
     }
 
     /** Returns the number of logs. */
     public int size() {
-        LogStateMachine index = state.index();
-        return index.namedLogs();
+        LogStateMachine state = replicated.state();
+        return state.logs().namedLogs();
     }
 }

@@ -39,7 +39,7 @@ public record SegmentMap(long startLsn, long neededLsn, long endLsn, List<Piece>
         long activeFrom = pieces.isEmpty() ? stats.startLsn() : pieces.getLast().toLsn();
         pieces.add(new Piece(
                 Kind.ACTIVE, Math.min(activeFrom, stats.endLsn()), stats.endLsn(), stats.activeSegmentBytes(), 1));
-        long needed = Math.clamp(group.logs().pages().index().neededLsn(), stats.startLsn(), stats.endLsn());
+        long needed = Math.clamp(group.logs().pages().state().batches().neededLsn(), stats.startLsn(), stats.endLsn());
         return new SegmentMap(stats.startLsn(), needed, stats.endLsn(), pieces);
     }
 

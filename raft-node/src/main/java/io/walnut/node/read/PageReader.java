@@ -1,5 +1,6 @@
 package io.walnut.node.read;
 
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.batch.RecordPage;
@@ -40,7 +41,7 @@ public final class PageReader {
     /** A page ends after so many runs or gaps, even within a batch, so that their framing fits into a message. */
     private static final int MOST_RUNS = 4096;
 
-    private final Supplier<LogStateMachine> index;
+    private final Supplier<LogStateMachine> state;
     private final BatchReader.Source commands;
     private final ArchiveReader archive;
 
@@ -89,26 +90,26 @@ public final class PageReader {
     }
 
     /** Creates a reader for which archived records are unavailable. */
-    public PageReader(Supplier<LogStateMachine> index, BatchReader.Source commands) {
-        this(index, commands, ArchiveReader.NONE);
+    public PageReader(Supplier<LogStateMachine> state, BatchReader.Source commands) {
+        this(state, commands, ArchiveReader.NONE);
     }
 
-    public PageReader(Supplier<LogStateMachine> index, BatchReader.Source commands, ArchiveReader archive) {
+    public PageReader(Supplier<LogStateMachine> state, BatchReader.Source commands, ArchiveReader archive) {
         this.archive = archive;
-        this.index = index;
+        this.state = state;
         this.commands = commands;
     }
 
     /** Returns the index as it is now. After a snapshot has been installed, this is another object. */
-    public LogStateMachine index() {
-        return index.get();
+    public LogStateMachine state() {
+        return state.get();
     }
 
     /** Reads a page. Empty if the log is gone, or the first offset was trimmed. */
     public Optional<RecordPage> read(long logId, Query query) throws UnreadableException {
-        Extents archived = index().archive().extents(logId);
-        LogStateMachine.Span span =
-                (query.fromOffset < archived.endOffset() ? index().span(logId, 0, 0) : span(logId, query)).orElse(null);
+        Extents archived = state().archive().extents(logId);
+        Batches.Span span =
+                (query.fromOffset < archived.endOffset() ? state().batches().span(logId, 0, 0) : span(logId, query)).orElse(null);
         if (span == null || query.fromOffset < span.log().startOffset()) {
             return Optional.empty();
         }
@@ -130,7 +131,7 @@ public final class PageReader {
                 return Optional.of(page);
             }
         } catch (UnreadableException e) {
-            OffsetRanges now = index().span(logId, 0, 0)
+            OffsetRanges now = state().batches().span(logId, 0, 0)
                     .map(later -> later.compaction().removed())
                     .orElse(removed);
             if (isLocal(logId, query.fromOffset)
@@ -144,15 +145,15 @@ public final class PageReader {
 
     /** Returns false if the offset is archived or trimmed, or the log is gone. */
     private boolean isLocal(long logId, long offset) {
-        return offset >= index().archive().extents(logId).endOffset()
-                && index().describe(logId)
+        return offset >= state().archive().extents(logId).endOffset()
+                && state().logs().describe(logId)
                         .filter(log -> offset >= log.startOffset())
                         .isPresent();
     }
 
     private RecordPage readArchived(long logId, Extents archived, OffsetRanges removed, Query query)
             throws UnreadableException {
-        ArchiveIndex known = index().archive();
+        ArchiveIndex known = state().archive();
         long first = skipGap(removed, query.fromOffset, query);
         long wanted =
                 Math.min(query.toOffset - first, query.filter == null ? Math.max(1, query.maxRecords) : Long.MAX_VALUE);
@@ -180,9 +181,9 @@ public final class PageReader {
 
     private List<Extent> extentsFrom(long logId, long offset) throws UnreadableException {
         try {
-            return new ExtentReader(index(), commands).from(logId, offset);
+            return new ExtentReader(state(), commands).from(logId, offset);
         } catch (IOException e) {
-            List<ArchivedRange> ranges = index().archive().extents(logId).from(offset);
+            List<ArchivedRange> ranges = state().archive().extents(logId).from(offset);
             throw new UnreadableException(
                     ranges.isEmpty() ? offset + 1 : ranges.getFirst().toOffset(), e);
         }
@@ -196,11 +197,11 @@ public final class PageReader {
         return new Content(bytes, batch.crc32c());
     }
 
-    /** Like {@link LogStateMachine#locate}, but also finds archived batches, and may then return fewer. */
+    /** Like {@code Batches.locate}, but also finds archived batches, and may then return fewer. */
     List<BatchLocation> locate(long logId, long offset, int limit) throws IOException {
         List<BatchLocation> local =
-                index().locate(logId, offset, limit); // first, because batches only ever move to the archive
-        ArchiveIndex known = index().archive();
+                state().batches().locate(logId, offset, limit); // first, because batches only ever move to the archive
+        ArchiveIndex known = state().archive();
         Extents archived = known.extents(logId);
         long from = Math.max(offset, archived.startOffset());
         return from >= archived.endOffset()
@@ -210,21 +211,21 @@ public final class PageReader {
                         .toList();
     }
 
-    /** Like {@link LogStateMachine#offsetAt}, but also exact for archived records. */
+    /** Like {@code Batches.offsetAt}, but also exact for archived records. */
     public Optional<Long> offsetAt(long logId, long timestampMs) {
         return refine(
                 logId,
-                index().offsetAt(logId, timestampMs),
-                batches -> batches.lastMs() >= index().archive().storedTime(timestampMs),
+                state().batches().offsetAt(logId, timestampMs),
+                batches -> batches.lastMs() >= state().archive().storedTime(timestampMs),
                 (known, extent, _) -> archive.offsetAt(known, extent, known.storedTime(timestampMs)));
     }
 
-    /** Like {@link LogStateMachine#skipToRecordTime}, but also skips blocks within an extent. */
+    /** Like {@code Batches.skipToRecordTime}, but also skips blocks within an extent. */
     public Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs) {
         return refine(
                 logId,
-                index().skipToRecordTime(logId, fromOffset, toOffset, timeMs),
-                batches -> batches.toOffset() >= toOffset || index().archive().highestRecordTime(batches) >= timeMs,
+                state().batches().skipToRecordTime(logId, fromOffset, toOffset, timeMs),
+                batches -> batches.toOffset() >= toOffset || state().archive().highestRecordTime(batches) >= timeMs,
                 (known, extent, offset) -> offset >= toOffset
                         ? offset
                         : Math.min(toOffset, archive.skipToRecordTime(known, extent, offset, timeMs)));
@@ -237,7 +238,7 @@ public final class PageReader {
     /** Continues a search of the index in the extent to which it has led. Like the index, throws {@link UncheckedIOException}. */
     private Optional<Long> refine(
             long logId, Optional<Long> found, Predicate<BatchSummary> mayHave, BlockSearch search) {
-        ArchiveIndex known = index().archive();
+        ArchiveIndex known = state().archive();
         return found.map(offset -> {
             try {
                 List<Extent> extents = extentsFrom(logId, offset);
@@ -351,16 +352,16 @@ public final class PageReader {
         return Math.max(offset, Math.min(removed.skip(offset), query.toOffset));
     }
 
-    private Optional<LogStateMachine.Span> span(long logId, Query query) throws UnreadableException {
+    private Optional<Batches.Span> span(long logId, Query query) throws UnreadableException {
         // Each batch has a record. One more, because the first batch may have none left at or after the offset.
         long records =
                 Math.min(query.toOffset - query.fromOffset, query.filter == null ? query.maxRecords : MOST_BATCHES);
         int batches = Math.clamp(records, 1, Threshold.READ_BATCHES.or(MOST_BATCHES) - 1) + 1;
-        LogStateMachine current = index();
+        LogStateMachine current = state();
         try {
-            return current.span(logId, query.fromOffset, batches);
+            return current.batches().span(logId, query.fromOffset, batches);
         } catch (UncheckedIOException e) {
-            if (!index().equals(current)) { // a snapshot was installed
+            if (!state().equals(current)) { // a snapshot was installed
                 return span(logId, query);
             }
             if (batches > 2) { // the reader gets what lies before the damage

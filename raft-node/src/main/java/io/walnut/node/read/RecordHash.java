@@ -63,7 +63,7 @@ public final class RecordHash {
     }
 
     private Position addLogs(Position from, Position to) throws IOException {
-        List<LogInfo> logs = pages.index().describe(from.log).map(List::of).orElseGet(() -> after(from.log));
+        List<LogInfo> logs = pages.state().logs().describe(from.log).map(List::of).orElseGet(() -> after(from.log));
         for (; !logs.isEmpty(); logs = after(logs.getLast().name())) {
             for (LogInfo log : logs) {
                 if (!to.log.isEmpty() && log.name().compareTo(to.log) > 0) {
@@ -84,13 +84,13 @@ public final class RecordHash {
     }
 
     private List<LogInfo> after(String name) {
-        return pages.index().list("", name, AT_ONCE);
+        return pages.state().logs().list("", name, AT_ONCE);
     }
 
     /** Returns the offset at which to continue. */
     private long addPage(LogInfo log, long offset, long end) throws IOException {
         long first = localOnly
-                ? Math.max(offset, pages.index().archive().extents(log.id()).endOffset())
+                ? Math.max(offset, pages.state().archive().extents(log.id()).endOffset())
                 : offset;
         List<BatchLocation> batches;
         try {
@@ -103,7 +103,7 @@ public final class RecordHash {
         }
         long from = Math.max(
                 first,
-                pages.index().describe(log.id()).map(LogInfo::startOffset).orElse(end));
+                pages.state().logs().describe(log.id()).map(LogInfo::startOffset).orElse(end));
         if (!batches.isEmpty() && batches.getLast().endOffset() <= from) {
             return from; // they were trimmed meanwhile
         }

@@ -1,5 +1,6 @@
 package io.walnut.node.retention;
 
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.gaps.Compaction;
@@ -15,37 +16,37 @@ final class CompactionDeadlines {
     private CompactionDeadlines() {}
 
     /** Returns the ids of the logs with a record that has waited for a compaction for longer than their topic allows. */
-    static List<Long> due(LogStateMachine index, long nowMs) {
+    static List<Long> due(LogStateMachine state, long nowMs) {
         List<Long> due = new ArrayList<>();
-        index.compactionDeadlines()
-                .forEach((first, lagMs) -> partitions(index, first)
-                        .flatMap(name -> index.describe(name).stream())
-                        .filter(log -> isDue(index, log, lagMs, nowMs))
+        state.compactions().deadlines()
+                .forEach((first, lagMs) -> partitions(state, first)
+                        .flatMap(name -> state.logs().describe(name).stream())
+                        .filter(log -> isDue(state, log, lagMs, nowMs))
                         .forEach(log -> due.add(log.id())));
         return due;
     }
 
-    private static Stream<String> partitions(LogStateMachine index, String first) {
+    private static Stream<String> partitions(LogStateMachine state, String first) {
         if (LogName.partitionNumber(first) != 0) {
             return Stream.of(first);
         }
         String topic = LogName.parent(first);
-        return IntStream.range(0, index.topics().partitions(topic)).mapToObj(number -> topic + "/" + number);
+        return IntStream.range(0, state.topics().partitions(topic)).mapToObj(number -> topic + "/" + number);
     }
 
-    private static boolean isDue(LogStateMachine index, LogInfo log, long lagMs, long nowMs) {
-        if (!index.policy(log.id()).compactByKey()) {
+    private static boolean isDue(LogStateMachine state, LogInfo log, long lagMs, long nowMs) {
+        if (!state.logs().policy(log.id()).compactByKey()) {
             return false;
         }
         try {
-            Compaction last = index.span(log.id(), 0, 0)
-                    .map(LogStateMachine.Span::compaction)
+            Compaction last = state.batches().span(log.id(), 0, 0)
+                    .map(Batches.Span::compaction)
                     .orElse(Compaction.NONE);
             long clean = Math.max(log.startOffset(), last.cleanOffset());
             return nowMs - lagMs >= Math.max(last.expiresMs(), last.timestampMs())
                     || (log.endOffset() > clean
-                            && index.offsetAt(log.id(), nowMs - lagMs + 1).orElse(0L) > clean
-                            && index.compactableEnd(log.id(), nowMs) > clean);
+                            && state.batches().offsetAt(log.id(), nowMs - lagMs + 1).orElse(0L) > clean
+                            && state.compactions().compactableEnd(log.id(), nowMs) > clean);
         } catch (UncheckedIOException e) {
             return false; // the maintenance reports the index file, and the other logs go on
         }

@@ -1,5 +1,6 @@
 package io.walnut.node.retention;
 
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
@@ -121,21 +122,21 @@ final class KeyCompaction {
         this.logId = logId;
         this.nowMs = clock.millis();
         this.clock = clock;
-        this.policy = pages.index().policy(logId);
+        this.policy = pages.state().logs().policy(logId);
         this.unstored = unstored;
     }
 
-    /** Compacts the log up to {@link LogStateMachine#scheduledCompactionEnd}, or else up to {@link LogStateMachine#compactableEnd}. */
+    /** Compacts the log up to {@code Compactions.scheduledCompactionEnd}, or else up to {@code Compactions.compactableEnd}. */
     void run(boolean scheduled) throws IOException {
         long end;
         try {
             end = scheduled
-                    ? pages.index().scheduledCompactionEnd(logId, nowMs)
-                    : pages.index().compactableEnd(logId, nowMs);
+                    ? pages.state().compactions().scheduledCompactionEnd(logId, nowMs)
+                    : pages.state().compactions().compactableEnd(logId, nowMs);
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
-        LogStateMachine.Span span = pages.index().span(logId, 0, 0).orElse(null);
+        Batches.Span span = pages.state().batches().span(logId, 0, 0).orElse(null);
         if (span == null) {
             return;
         }
@@ -207,7 +208,7 @@ final class KeyCompaction {
     private void remove(long clean, Superseded superseded) throws IOException {
         expiresMs = Compaction.NEVER;
         roundEnd = clean;
-        candidates = HiddenValues.topicOf(pages.index(), logId).isPresent() ? new ArrayList<>() : null;
+        candidates = HiddenValues.topicOf(pages.state(), logId).isPresent() ? new ArrayList<>() : null;
         if (before.cleanOffset() < clean
                 && knownGaps.within(before.cleanOffset(), clean).offsets() > 0) {
             // A restored log has the gaps of its source's compactions, but not their holds.
@@ -312,19 +313,18 @@ final class KeyCompaction {
     }
 
     private void submit() {
-        if (pages.index()
-                .span(logId, 0, 0)
+        if (pages.state().batches().span(logId, 0, 0)
                 .filter(now -> !now.compaction().holds().equals(stored))
                 .isPresent()) {
             throw new ConcurrentModificationException(
                     "another leader has compacted the log meanwhile; compact it again");
         }
-        boolean stateChecksLag = pages.index().version() >= StateVersion.LAG_CHECKS;
-        if (!stateChecksLag && pages.index().policy(logId).minCompactionLagMs() > policy.minCompactionLagMs()) {
+        boolean stateChecksLag = pages.state().version() >= StateVersion.LAG_CHECKS;
+        if (!stateChecksLag && pages.state().logs().policy(logId).minCompactionLagMs() > policy.minCompactionLagMs()) {
             throw new ConcurrentModificationException(
                     "the compaction lag of the log was raised meanwhile; compact it again");
         }
-        if (pages.index().version() >= StateVersion.DELETE_HOLDS) {
+        if (pages.state().version() >= StateVersion.DELETE_HOLDS) {
             stored = holds();
             unstored.remove(logId);
         } else {

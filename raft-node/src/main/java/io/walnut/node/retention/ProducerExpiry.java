@@ -27,26 +27,26 @@ public final class ProducerExpiry {
     }
 
     /** Makes room in a crowded table of transactional ids. */
-    void evictTransactionalIds(LogStateMachine index, LongSupplier clock, int idsPerCommand, Consumer<Command> apply) {
+    void evictTransactionalIds(LogStateMachine state, LongSupplier clock, int idsPerCommand, Consumer<Command> apply) {
         int capacity = TransactionalIdShares.capacity(heapLimitBytes.getAsLong());
-        if (index.heapUsage().transactions().count() > capacity) {
-            new TransactionalIdShares(index.transactions())
+        if (state.heapUsage().transactions().count() > capacity) {
+            new TransactionalIdShares(state.transactions().all())
                     .eviction(capacity, clock.getAsLong(), idsPerCommand)
                     .forEach(apply);
         }
     }
 
     /** @param apply returns when the command has been applied, or throws an exception */
-    void round(LogStateMachine index, LongSupplier clock, Consumer<Command> apply) {
-        if (version != index.version()) {
-            version = index.version();
+    void round(LogStateMachine state, LongSupplier clock, Consumer<Command> apply) {
+        if (version != state.version()) {
+            version = state.version();
             idle.searchAgain();
         }
         long nowMs = clock.getAsLong();
         if (!idle.isDue(nowMs)) {
             return;
         }
-        IdleProducers.Found found = idle.search(index, nowMs);
+        IdleProducers.Found found = idle.search(state, nowMs);
         if (version < IdleProducers.STATE_VERSION) {
             needsUpgrade = found.isNoticeable(heapLimitBytes.getAsLong());
             return;

@@ -107,7 +107,7 @@ public final class RetentionScheduler implements AutoCloseable {
                 Threshold.COMPACTION_RANGES.or(entryBytes / (2 * Long.BYTES) - 2 * DeleteHolds.MAX),
                 directory);
         repeat(retention, this::expire);
-        repeat(retention, () -> producers.round(pages.index(), this::tick, this::apply));
+        repeat(retention, () -> producers.round(pages.state(), this::tick, this::apply));
         repeat(compaction, this::compactWhatIsDue);
         repeat(compaction, this::keepDeadlines);
         new PeriodicTask(
@@ -122,7 +122,7 @@ public final class RetentionScheduler implements AutoCloseable {
 
     private void asLeader(Runnable work) {
         try {
-            if (leads.getAsBoolean() && pages.index().version() >= StateVersion.SETTINGS) {
+            if (leads.getAsBoolean() && pages.state().version() >= StateVersion.SETTINGS) {
                 work.run();
             }
         } catch (CompletionException e) { // the leader has changed, or no majority answers
@@ -135,22 +135,21 @@ public final class RetentionScheduler implements AutoCloseable {
     }
 
     private void expire() {
-        pages.index().expiry(tick(), logsPerCommand).forEach(this::apply);
+        pages.state().retention().expiry(tick(), logsPerCommand).forEach(this::apply);
     }
 
     private void expireTransactions(ProducerExpiry producers) {
-        if (pages.index().heapUsage().transactions().count() > 0) {
-            pages.index()
-                    .transactionExpiry(tick(), TRANSACTIONAL_ID_IDLE_TIME.toMillis(), logsPerCommand)
+        if (pages.state().heapUsage().transactions().count() > 0) {
+            pages.state().transactions().expiry(tick(), TRANSACTIONAL_ID_IDLE_TIME.toMillis(), logsPerCommand)
                     .forEach(this::apply);
-            producers.evictTransactionalIds(pages.index(), this::tick, logsPerCommand, this::apply);
+            producers.evictTransactionalIds(pages.state(), this::tick, logsPerCommand, this::apply);
         }
     }
 
     /** Returns the current time, after passing it to the state if that needs it. */
     private long tick() {
         long nowMs = clock.millis();
-        if (pages.index().needsTick(nowMs)) {
+        if (pages.state().needsTick(nowMs)) {
             apply(new Command.Expire(nowMs, List.of()));
         }
         return nowMs;
@@ -165,7 +164,7 @@ public final class RetentionScheduler implements AutoCloseable {
                 () -> asLeader(() -> due.get().ifPresent(rewind -> {
                     LOG.warn(
                             "the logs have the time {}, but the clocks of a majority show {}; setting their time back",
-                            Instant.ofEpochMilli(pages.index().timeMs()),
+                            Instant.ofEpochMilli(pages.state().timeMs()),
                             Instant.ofEpochMilli(rewind.timestampMs()));
                     apply(rewind);
                 })),
@@ -180,7 +179,7 @@ public final class RetentionScheduler implements AutoCloseable {
             unstoredHolds
                     .values()
                     .removeIf(holds -> holds.remaining(nowMs, Long.MAX_VALUE).isEmpty());
-            for (long logId : pages.index().dueToBeCompacted(nowMs)) {
+            for (long logId : pages.state().compactions().due(nowMs)) {
                 asLeader(() -> compactNow(logId, true));
             }
             long end = environment.nanoTime();
@@ -190,9 +189,9 @@ public final class RetentionScheduler implements AutoCloseable {
 
     /** These compactions rest only after a failure. They include the newest records, as Kafka closes its active segment for them. */
     private void keepDeadlines() {
-        if (++deadlineRounds % (1 + pages.index().size() / LOGS_PER_SEARCH) == 0) {
+        if (++deadlineRounds % (1 + pages.state().logs().size() / LOGS_PER_SEARCH) == 0) {
             failedUntilNanos.values().removeIf(until -> environment.nanoTime() - until >= 0);
-            for (long logId : CompactionDeadlines.due(pages.index(), clock.millis())) {
+            for (long logId : CompactionDeadlines.due(pages.state(), clock.millis())) {
                 if (!failedUntilNanos.containsKey(logId)) {
                     asLeader(() -> keepDeadline(logId));
                 }

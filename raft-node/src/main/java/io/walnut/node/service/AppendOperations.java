@@ -149,7 +149,7 @@ public final class AppendOperations {
     }
 
     private Quotas.Use use(NewBatch batch, LogInfo log) {
-        return new Quotas.Use(log, replica.policy(log.id()), batch.sizeBytes());
+        return new Quotas.Use(log, replica.logs().policy(log.id()), batch.sizeBytes());
     }
 
     /** @param quick the result of {@link #useIfQuick}. If it is not null, this method does not block */
@@ -350,7 +350,7 @@ public final class AppendOperations {
         long bytes = otherBytes
                 + updates.stream()
                         .mapToLong(update ->
-                                CursorOperations.MOVE_BYTES + update.cursor().length())
+                                CursorUpdate.MOVE_BYTES + update.cursor().length())
                         .sum();
         for (NewBatch batch : batches) {
             if ((batch.producer() == null) != (batches.getFirst().producer() == null)) {
@@ -465,9 +465,9 @@ public final class AppendOperations {
                             log.startOffset(),
                             stable,
                             stable),
-                    replica.writerEpoch(log.id()));
+                    replica.logs().writerEpoch(log.id()));
         }
-        if (stable < log.endOffset() && batch.writerEpoch() > replica.writerEpoch(log.id())) {
+        if (stable < log.endOffset() && batch.writerEpoch() > replica.logs().writerEpoch(log.id())) {
             throw ServiceException.of(
                     ServiceException.Code.OVERLOADED, LogLookup.hidden(log, stable) + "; try again when it has ended");
         }

@@ -18,7 +18,7 @@ public record AppendReceipt(long firstOffset, long nextOffset, long timestampMs,
             case Result.NotAppended(Result.Rejection rejection) ->
                 throw rejection.reason() == Result.Reason.OFFSET_MISMATCH
                         ? ServiceException.offsetMismatch(
-                                withReadableEnd(rejection, logId, replica), replica.writerEpoch(logId))
+                                withReadableEnd(rejection, logId, replica), replica.logs().writerEpoch(logId))
                         : ServiceException.rejected(rejection);
         };
     }

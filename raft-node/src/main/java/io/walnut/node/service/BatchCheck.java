@@ -18,6 +18,9 @@ import java.util.zip.CRC32C;
  * its writer knows. Copies only the names of headers. One instance checks one batch at a time.
  */
 final class BatchCheck {
+    /** The number of headers that describe a dead letter. They do not count towards the limit. */
+    static final int LETTER_HEADERS = 6;
+
     /** Empty headers add nothing to the size of a record, but each costs its readers an object. Readers apply no such limit. */
     private static final int MAX_HEADERS = io.walnut.client.Record.MAX_HEADERS;
 
@@ -182,7 +185,7 @@ final class BatchCheck {
             throw ServiceException.invalid(named(ordinal) + " is a delete "
                     + (hasKey ? "with a value" : "without a key") + "; a delete must have a key and no value");
         }
-        if (headers > MAX_HEADERS + (configured ? 0 : LetterHeaders.COUNT)) {
+        if (headers > MAX_HEADERS + (configured ? 0 : LETTER_HEADERS)) {
             throw tooLarge(
                     ordinal,
                     headers + " headers; the limit for the headers of a record is " + MAX_HEADERS

@@ -54,7 +54,7 @@ public final class CoordinatorLog {
 
     /** Returns whether this node knows that the log has a later writer, or was deleted. */
     public boolean isFenced() {
-        return replica.writerEpoch(inherited.id()) != writerEpoch;
+        return replica.logs().writerEpoch(inherited.id()) != writerEpoch;
     }
 
     public int maxBatchBytes() {
@@ -80,7 +80,7 @@ public final class CoordinatorLog {
     }
 
     public List<OpenTransaction> openTransactions() {
-        return replica.openTransactions(inherited.id());
+        return replica.transactions().openIn(inherited.id());
     }
 
     /**
@@ -111,7 +111,7 @@ public final class CoordinatorLog {
     /** Like {@link #append}, but as part of a producer's open transaction. The producer's previous batch must have completed. */
     public CompletableFuture<AppendReceipt> appendInTransaction(BatchWriter batch, ProducerEpoch producer)
             throws ServiceException {
-        long sequence = replica.producer(inherited.id(), producer.producerId())
+        long sequence = replica.producers().position(inherited.id(), producer.producerId())
                 .filter(position -> position.epoch() == producer.epoch())
                 .map(position -> position.nextSequence())
                 .orElse(0L);

@@ -39,14 +39,14 @@ public final class CoordinatorOperations {
     }
 
     private CompletableFuture<CoordinatorLog> fence(LogInfo log) {
-        long epoch = replica.writerEpoch(log.id()) + 1;
+        long epoch = replica.logs().writerEpoch(log.id()) + 1;
         return leader.change(new Command.Fence(log.name(), log.id(), epoch))
                 .thenApply(fenced -> new CoordinatorLog(replica, leader, config, fenced, epoch));
     }
 
     /** Returns a number that changes after a log has been created or deleted. */
     public long catalogVersion() {
-        return replica.catalogVersion();
+        return replica.logs().catalogVersion();
     }
 
     /** Returns the cursors of a log as this node knows them. */

@@ -18,8 +18,7 @@ import java.util.stream.IntStream;
 public final class CursorOperations {
     private static final int MAX_OWNER_BYTES = 255;
 
-    /** The encoded size of a cursor move, without the name of the cursor. */
-    static final int MOVE_BYTES = 34;
+
 
     private final LogReplica replica;
     private final LogLeader leader;
@@ -218,7 +217,7 @@ public final class CursorOperations {
                     false);
             return;
         }
-        int perEntry = Math.clamp(entryBytes / (MOVE_BYTES + cursor.length()), 1, TopicScan.MAX_PARTITIONS);
+        int perEntry = Math.clamp(entryBytes / (CursorUpdate.MOVE_BYTES + cursor.length()), 1, TopicPosition.MAX_PARTITIONS);
         for (int done = 0; done < targets.size(); done += perEntry) {
             List<Command.CursorMove> moves = targets.subList(done, Math.min(targets.size(), done + perEntry)).stream()
                     .map(each -> new Command.CursorMove(

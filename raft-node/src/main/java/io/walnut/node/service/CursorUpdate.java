@@ -13,7 +13,10 @@ import java.util.OptionalLong;
  */
 public record CursorUpdate(
         String log, String cursor, long offset, OptionalLong expectedOffset, long leaseEpoch, boolean deadLetter) {
-    public CursorUpdate(String log, String cursor, long offset, OptionalLong expectedOffset, long leaseEpoch) {
+        /** The encoded size of a cursor move, without the name of the cursor. */
+    static final int MOVE_BYTES = 34;
+
+public CursorUpdate(String log, String cursor, long offset, OptionalLong expectedOffset, long leaseEpoch) {
         this(log, cursor, offset, expectedOffset, leaseEpoch, false);
     }
 

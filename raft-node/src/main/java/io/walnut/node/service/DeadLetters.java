@@ -115,7 +115,7 @@ final class DeadLetters implements AutoCloseable {
         int bytes = 0;
         if (!dead.settings().deadLetterLog().isEmpty()) {
             LogInfo target = target(log, dead.settings().deadLetterLog());
-            LogPolicy policy = replica.policy(target.id());
+            LogPolicy policy = replica.logs().policy(target.id());
             var reader = new JobReader(replica, log, config.limits().batchBytes() / 2);
             reader.read(ranges);
             List<JobRange> written = new ArrayList<>();
@@ -168,11 +168,11 @@ final class DeadLetters implements AutoCloseable {
     }
 
     static void checkTarget(LogReplica replica, LogInfo target) throws ServiceException {
-        String problem = replica.policy(target.id()).compactByKey()
+        String problem = replica.logs().policy(target.id()).compactByKey()
                 ? "is compacted by key, which would remove dead letters"
                 : target.sealed()
                         ? "is sealed"
-                        : replica.writerEpoch(target.id()) != Command.NO_EPOCH
+                        : replica.logs().writerEpoch(target.id()) != Command.NO_EPOCH
                                 ? "accepts only a writer with an epoch"
                                 : "";
         if (!problem.isEmpty()) {

@@ -96,7 +96,7 @@ public final class ImportOperations {
             throw ServiceException.invalid(
                     "cannot import up to offset " + toOffset + "; expected at most " + Command.SkipOffsets.MAX_OFFSET);
         }
-        LogPolicy policy = replica.policy(log.id());
+        LogPolicy policy = replica.logs().policy(log.id());
         quotas.admit(call, List.of(new Quotas.Use(log, policy, bytes)));
 
         List<Command> commands = new ArrayList<>();

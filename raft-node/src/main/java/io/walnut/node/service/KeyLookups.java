@@ -61,22 +61,9 @@ final class KeyLookups {
         this.batchBytes = batchBytes;
     }
 
-    /** A log that has been deleted since its lookup has no settings, which must not pass for the reason. */
-    static boolean isCompacted(LogReplica replica, LogInfo log) throws ServiceException {
-        boolean compacted = replica.policy(log.id()).compactByKey();
-        if (!compacted && replica.find(log.id()).isEmpty()) {
-            throw ServiceException.deleted(log.name());
-        }
-        return compacted;
-    }
 
-    static void requireCompacted(LogReplica replica, LogInfo log) throws ServiceException {
-        if (!isCompacted(replica, log)) {
-            throw ServiceException.invalid(
-                    "log '" + log.name()
-                            + "' is not compacted by key, so its keys are not indexed; turn that setting on (which removes all but the newest record of each key), or read the log with a filter for the key");
-        }
-    }
+
+
 
     /** Returns the checks for a batch. Blocks only if it has {@link NewBatch#keys}. */
     KeyChecks checks(CallContext call, NewBatch batch, ByteBuffer records, LogInfo log, LogPolicy policy)
@@ -154,7 +141,7 @@ final class KeyLookups {
 
     private Found find(CallContext call, LogInfo log, @Nullable TopicInfo topic, ByteBuffer key, NewBatch.Keys keys)
             throws ServiceException {
-        requireCompacted(replica, log);
+        LogLookup.requireCompacted(replica, log);
         long expected = keys.keyOffset();
         if (expected != KeyChecks.ABSENT) {
             ArgumentChecks.checkOffset(expected);
@@ -172,7 +159,7 @@ final class KeyLookups {
         }
         logs.forEach(each -> fingerprintUntilNanos.set(slot(each), untilNanos));
         // In this order, every write of the key is seen by the state or by one of the two lookups.
-        long writeCount = replica.keyWriteCount();
+        long writeCount = replica.keys().writeCount();
         long deadlineNanos = wait.lookupDeadlineNanos(call);
         if (topic != null
                 && !replica.topics()
@@ -251,7 +238,7 @@ final class KeyLookups {
 
     private Optional<FirstAppend> first(CallContext call, long scope, NewBatch batch) throws ServiceException {
         String key = Objects.requireNonNull(batch.keys().idempotencyKey());
-        return replica.firstAppend(idempotency(call, scope, key, 0), leader.nowMs());
+        return replica.keys().firstAppend(idempotency(call, scope, key, 0), leader.nowMs());
     }
 
     private KeyChecks.Idempotency idempotency(CallContext call, long scope, String key, long contentHash)
@@ -266,7 +253,7 @@ final class KeyLookups {
                 .putLong(scope)
                 .put(text)
                 .flip());
-        LogInfo stored = replica.idempotencyLog().orElse(null);
+        LogInfo stored = replica.keys().idempotencyLog().orElse(null);
         if (stored == null) {
             return new KeyChecks.Idempotency(id, contentHash, 0, null);
         }

@@ -12,7 +12,7 @@ import java.util.List;
 /** The headers that describe a dead letter. They are those of the client's {@code DeadLetter}. */
 final class LetterHeaders {
     static final String PREFIX = "walnut-dead-letter-";
-    static final int COUNT = 6;
+    
 
     private LetterHeaders() {}
 

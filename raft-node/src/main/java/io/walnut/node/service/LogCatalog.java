@@ -124,12 +124,12 @@ public final class LogCatalog {
 
     /** Returns the writer epoch of a log; 0 if it has none or is gone. */
     public long writerEpoch(long logId) {
-        return replica.writerEpoch(logId);
+        return replica.logs().writerEpoch(logId);
     }
 
     /** Returns what protocols have stored with a log, or with the topic whose partition 0 it is. */
     public LogAttributes attributes(long logId) {
-        return replica.attributes(logId);
+        return replica.logs().attributes(logId);
     }
 
     /** Returns the size of a log's batches, or empty if there is no such log. Unlike the other lookups, it may read index files. */
@@ -188,7 +188,7 @@ public final class LogCatalog {
             Optional<QueueSettings> settings = replica.queues().settings(old.firstLogId(), cursor);
             if (settings.isPresent()
                     && !cursor.startsWith(ConsumerGroup.SHARE_PREFIX)
-                    && newCount <= TopicScan.MAX_PARTITIONS) {
+                    && newCount <= TopicPosition.MAX_PARTITIONS) {
                 List<CompletableFuture<?>> applied = new ArrayList<>();
                 for (int number = old.count(); number < newCount; number++) {
                     Optional<LogInfo> log = replica.find(old.logName(number));
@@ -216,7 +216,7 @@ public final class LogCatalog {
         try {
             LogInfo _ = change(call, ServiceOperation.ALTER, series, 0, () -> {
                 leader.checkConfigured(changes);
-                LogAttributes before = replica.attributes(series.firstLogId());
+                LogAttributes before = replica.logs().attributes(series.firstLogId());
                 LogAttributes after = attributes.apply(before);
                 String text = encode(after);
                 Map<Setting, Long> all = prepareWebHook(series, WebHook.in(before), WebHook.in(after), changes);
@@ -236,7 +236,7 @@ public final class LogCatalog {
         Map<Setting, Long> all = new HashMap<>(changes);
         if (before.get(WebHook.Field.IDEMPOTENCY_KEY).isEmpty()
                 && !after.get(WebHook.Field.IDEMPOTENCY_KEY).isEmpty()
-                && replica.policy(series.firstLogId()).idempotencyWindowMs() == 0) {
+                && replica.logs().policy(series.firstLogId()).idempotencyWindowMs() == 0) {
             all.putIfAbsent(Setting.IDEMPOTENCY_WINDOW_MS, WebHook.IDEMPOTENCY_WINDOW.toMillis());
         }
         return all;

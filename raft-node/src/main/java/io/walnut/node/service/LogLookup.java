@@ -60,11 +60,10 @@ final class LogLookup {
         confirmed = begin;
     }
 
-    /** Returns when this node's view is as fresh as a reader demands. Asks the leader only if it may not be. */
-    void require(CallContext call, ReadSpec.MinFreshness freshness) throws ServiceException {
+    /** Returns when this node's view is at least at a token, and at most {@code limitMs} behind, unless that is 0. Asks the leader only if it may not be. */
+    void require(CallContext call, long token, long limitMs) throws ServiceException {
         Moment last = confirmed;
-        long token = freshness.token();
-        long limitMs = freshness.maxStalenessMs();
+        
         if (Long.compareUnsigned(token, Math.max(0, replica.appliedIndex())) > 0) {
             catchUp(call, "has not reached token " + Long.toUnsignedString(token));
             if (Long.compareUnsigned(token, replica.appliedIndex()) > 0) {
@@ -168,11 +167,29 @@ final class LogLookup {
 
     /** Throws unless a log is compacted by key. */
     void requireCompacted(CallContext call, LogInfo log, Consistency consistency) throws ServiceException {
-        if (!replica.policy(log.id()).compactByKey() && consistency == Consistency.COMMITTED) {
+        if (!replica.logs().policy(log.id()).compactByKey() && consistency == Consistency.COMMITTED) {
             catchUp(call, "does not know that log '" + log.name() + "' is compacted");
         }
-        KeyLookups.requireCompacted(replica, log);
+        requireCompacted(replica, log);
     }
+
+    /** A log that has been deleted since its lookup has no settings, which must not pass for the reason. */
+    static boolean isCompacted(LogReplica replica, LogInfo log) throws ServiceException {
+        boolean compacted = replica.logs().policy(log.id()).compactByKey();
+        if (!compacted && replica.find(log.id()).isEmpty()) {
+            throw ServiceException.deleted(log.name());
+        }
+        return compacted;
+    }
+
+    static void requireCompacted(LogReplica replica, LogInfo log) throws ServiceException {
+        if (!isCompacted(replica, log)) {
+            throw ServiceException.invalid(
+                    "log '" + log.name()
+                            + "' is not compacted by key, so its keys are not indexed; turn that setting on (which removes all but the newest record of each key), or read the log with a filter for the key");
+        }
+    }
+
 
     /**
      * Throws unless the caller can have read the records below an offset. The state checks only the end of the log, which the records of an

@@ -93,7 +93,7 @@ public final class LogOperations {
                     throw e;
                 }
                 return replica.find(name)
-                        .filter(log -> replica.creationRequest(log.id()).orElse(0) == requestId)
+                        .filter(log -> replica.logs().creationRequest(log.id()).orElse(0) == requestId)
                         .map(log -> new CreatedLog(log, true))
                         .orElseThrow(() -> e);
             }
@@ -287,7 +287,7 @@ public final class LogOperations {
         return calls.run(call, ServiceOperation.COMPACT, name, () -> {
             leader.requireLeader();
             LogInfo log = lookup.find(call, name, logId, Consistency.LINEARIZABLE);
-            if (!KeyLookups.isCompacted(replica, log)) {
+            if (!LogLookup.isCompacted(replica, log)) {
                 throw ServiceException.invalid("log '" + name
                         + "' keeps all records of a key; to compact it, turn that on first: walnut log alter " + name
                         + " --compact-by-key");
@@ -361,12 +361,12 @@ public final class LogOperations {
                         new LogDescription.CursorLag(cursor, state, replica.recordsFrom(log, state.offset()))));
         return new LogDescription(
                 details,
-                replica.policy(log.id()),
+                replica.logs().policy(log.id()),
                 replica.compactedRecords(log.id()),
                 cursors,
                 replica.stableOffset(log),
                 replica.archived(log.id()),
-                WebHook.in(replica.attributes(log.id())));
+                WebHook.in(replica.logs().attributes(log.id())));
     }
 
     private LogDescription descriptionAfterChange(String name) throws ServiceException {

@@ -1,5 +1,9 @@
 package io.walnut.node.service;
 
+import io.walnut.wal.logs.machine.KnownProducers;
+import io.walnut.wal.logs.machine.Logs;
+import io.walnut.wal.logs.machine.Transactions;
+import io.walnut.wal.logs.machine.Keys;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyIndex;
 import io.walnut.node.keys.WriteOrder;
@@ -33,8 +37,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * The named logs as this node has applied them. It checks no permissions or quotas, so only the operations of this package call it.
- * Thread-safe.
+ * The named logs as this node has applied them. It checks no permissions or quotas, so only the operations of the service layer call it. Do
+ * not keep a view such as {@link #logs}, because a snapshot may replace the state. Thread-safe.
  */
 public interface LogReplica {
     /** Returns the clocks and threads with which this replica, and whatever waits for it, must run. */
@@ -46,8 +50,7 @@ public interface LogReplica {
     /** Returns the log, or empty if this node knows no log with that id. */
     Optional<LogInfo> find(long logId);
 
-    /** Returns a number that rises after each creation or deletion of a log. */
-    long catalogVersion();
+
 
     /** Returns the same as {@link #find}, with details that take longer to compute. */
     Optional<LogDetails> details(String name);
@@ -55,10 +58,10 @@ public interface LogReplica {
     /** Returns the offset of the first record appended at or after a time, or the end of the log. Empty if the log is gone. */
     Optional<Long> offsetAt(long logId, long timestampMs);
 
-    /** See {@link LogStateMachine#skipToRecordTime}. */
+    /** See {@link io.walnut.wal.logs.machine.Batches#skipToRecordTime}. */
     Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs);
 
-    /** See {@link LogStateMachine#highestRecordTime}. */
+    /** See {@link io.walnut.wal.logs.machine.Batches#highestRecordTime}. */
     Optional<Long> highestRecordTime(long logId, long toOffset);
 
     /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */
@@ -73,8 +76,7 @@ public interface LogReplica {
      */
     RecordPage read(LogInfo log, PageReader.Query query, Consumer<Runnable> release) throws ServiceException;
 
-    /** See {@link LogStateMachine#creationRequest}. */
-    OptionalLong creationRequest(long logId);
+
 
     /** The newest record of a key. It is not {@code live} if it deletes the key, or has outlived its time to live. */
     record KeyWrite(RecordPage.Run record, boolean live, WriteOrder order) {}
@@ -91,14 +93,11 @@ public interface LogReplica {
     /** See {@link KeyIndex#mayHaveUnstableRecord}. */
     boolean mayHaveUnstableRecord(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException;
 
-    /** See {@link LogStateMachine#keyWriteCount}. */
-    long keyWriteCount();
 
-    /** See {@link LogStateMachine#firstAppend}. */
-    Optional<FirstAppend> firstAppend(KeyChecks.Idempotency key, long nowMs);
 
-    /** See {@link LogStateMachine#idempotencyLog}. */
-    Optional<LogInfo> idempotencyLog();
+
+
+
 
     /** Returns the cursors of a log, sorted by name. */
     Map<String, CursorState> cursors(String name);
@@ -106,29 +105,32 @@ public interface LogReplica {
     /** Returns the archived part of a log; none if the log is gone. */
     Extents archived(long logId);
 
-    /** Returns a view of the current index for measuring the lag of cursors. Do not keep it, because a snapshot may replace the index. */
+    Logs logs();
+
+    Keys keys();
+
+    KnownProducers producers();
+
+    Transactions transactions();
+
     Backlogs backlogs();
 
-    /** Returns a view of the queues. Do not keep it, because a snapshot may replace the index. */
+
     Queues queues();
 
-    /** Returns a view of the topics. Do not keep it, because a snapshot may replace the index. */
+
     Topics topics();
 
-    /** Returns the writer epoch of a log; 0 if the log is gone. */
-    long writerEpoch(long logId);
 
-    /** Returns the policy of a log; none if the log is gone. */
-    LogPolicy policy(long logId);
 
-    /** Returns the retention settings of a log; no limits if the log is gone. */
-    LogSettings settings(long logId);
 
-    /** See {@link LogStateMachine#attributes}. */
-    LogAttributes attributes(long logId);
 
-    /** See {@link LogStateMachine#producer}. */
-    Optional<ProducerPosition> producer(long logId, long producerId);
+
+
+
+
+
+
 
     /** Returns the number of records between the start and the end of a log that compactions and aborts have removed. */
     long compactedRecords(long logId);
@@ -139,26 +141,21 @@ public interface LogReplica {
     /** Returns the number of records that a log has from an offset on, without those that were trimmed or compacted. */
     long recordsFrom(LogInfo log, long offset);
 
-    /** Returns the {@linkplain LogStateMachine#stableOffset stable offset} of a log, but at most the end that {@code log} shows. */
+    /** Returns the {@linkplain Transactions#stableOffset stable offset} of a log, but at most the end that {@code log} shows. */
     long stableOffset(LogInfo log);
 
-    /** See {@link LogStateMachine#openTransactions}. */
-    List<OpenTransaction> openTransactions(long logId);
 
-    /** Returns one of the {@link #openTransactions}. */
-    Optional<OpenTransaction> openTransaction(long logId, long producerId);
 
-    /** See {@link LogStateMachine#producers}. */
-    List<ProducerInfo> producers(long logId);
+
+
+
 
     /** Returns the users and ACLs. Do not keep the table, because a snapshot may replace it. */
     AccessTable access();
 
-    /** Returns a transactional id, if this node knows it. */
-    Optional<TransactionInfo> transaction(String id);
 
-    /** Returns all transactional ids, sorted. */
-    List<TransactionInfo> transactions();
+
+
 
     /** Returns the version of the state, which says which commands every node knows. */
     int stateVersion();

@@ -73,10 +73,10 @@ public final class ProducerOperations {
     /** Returns the producers that a log remembers, as far as this node has applied them. */
     public List<ActiveProducer> list(CallContext call, LogInfo log) throws ServiceException {
         call.authorize(ServiceOperation.READ, log.name());
-        return replica.producers(log.id()).stream()
+        return replica.producers().of(log.id()).stream()
                 .map(info -> new ActiveProducer(
                         info,
-                        replica.openTransaction(log.id(), info.producer().producerId())
+                        replica.transactions().open(log.id(), info.producer().producerId())
                                 .filter(open -> open.offsets().size() > 0)
                                 .map(open -> open.offsets().from(0))
                                 .orElse(-1L)))
@@ -93,6 +93,6 @@ public final class ProducerOperations {
      * Does not block. Checks no permission, so the result is for preparing an append, and not for the client.
      */
     public Optional<ProducerPosition> position(String log, long producerId) {
-        return replica.find(log).flatMap(found -> replica.producer(found.id(), producerId));
+        return replica.find(log).flatMap(found -> replica.producers().position(found.id(), producerId));
     }
 }

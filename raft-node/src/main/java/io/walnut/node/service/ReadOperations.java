@@ -92,7 +92,7 @@ public final class ReadOperations {
             throws ServiceException {
         return calls.run(call, ServiceOperation.READ, name.authorizedAs(call, ServiceOperation.READ), () -> {
             if (freshness != null) {
-                lookup.require(call, freshness);
+                lookup.require(call, freshness.token(), freshness.maxStalenessMs());
             }
             if (!quotas.awaitRead(call)) {
                 throw quotas.refuseRead();
@@ -262,7 +262,7 @@ public final class ReadOperations {
     private LogInfo open(CallContext call, ReadSpec spec) throws ServiceException {
         return calls.run(call, ServiceOperation.READ, spec.log(), () -> {
             if (spec.freshness() != null) {
-                lookup.require(call, spec.freshness());
+                lookup.require(call, spec.freshness().token(), spec.freshness().maxStalenessMs());
             }
             LogInfo log = lookup.findUpTo(call, spec.log(), spec.logId(), spec.fromOffset(), spec.consistency());
             if (spec.filter() != null) {

@@ -80,7 +80,7 @@ final class ReadSession implements AutoCloseable {
 
     /** In other logs, all gaps come from aborts, and no newer record replaces theirs. */
     private boolean isOrWasCompacted(LogInfo log) {
-        return replica.policy(log.id()).compactByKey()
+        return replica.logs().policy(log.id()).compactByKey()
                 || replica.compaction(log.id()).cleanOffset() > 0;
     }
 

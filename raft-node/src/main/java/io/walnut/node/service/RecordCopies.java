@@ -67,11 +67,11 @@ public final class RecordCopies {
         long bytes = headers.stream()
                 .mapToLong(header -> header.name().length() + header.value().length)
                 .sum();
-        if (headers.size() > LetterHeaders.COUNT
+        if (headers.size() > BatchCheck.LETTER_HEADERS
                 || bytes > MAX_LETTER_HEADER_BYTES
                 || !headers.stream().allMatch(header -> header.name().startsWith(LetterHeaders.PREFIX))) {
             throw ServiceException.invalid("found " + headers.size() + " headers with " + bytes
-                    + " bytes; expected up to " + LetterHeaders.COUNT + " with " + MAX_LETTER_HEADER_BYTES
+                    + " bytes; expected up to " + BatchCheck.LETTER_HEADERS + " with " + MAX_LETTER_HEADER_BYTES
                     + " bytes, whose names begin with " + LetterHeaders.PREFIX);
         }
     }

@@ -46,11 +46,11 @@ public final class SettingValues {
     public record OfTopic(Map<Setting, Long> values, Set<Setting> differing) {}
 
     static OfTopic of(LogReplica replica, LogSeries series) {
-        Map<Setting, Long> values = of(replica.settings(series.firstLogId()), replica.policy(series.firstLogId()));
+        Map<Setting, Long> values = of(replica.logs().settings(series.firstLogId()), replica.logs().policy(series.firstLogId()));
         Set<Setting> differing = EnumSet.noneOf(Setting.class);
         for (int number = 1; number < series.count(); number++) {
             replica.find(series.logName(number))
-                    .ifPresent(log -> of(replica.settings(log.id()), replica.policy(log.id()))
+                    .ifPresent(log -> of(replica.logs().settings(log.id()), replica.logs().policy(log.id()))
                             .forEach((setting, value) -> {
                                 long known = values.getOrDefault(setting, 0L);
                                 if (effective(setting, value) != effective(setting, known)) {

@@ -87,7 +87,7 @@ final class TopicKeys {
                     + topic.name() + "' takes too long; try again, with fewer deletes at once if there are any");
         }
         LogInfo log = partition(topic, partition);
-        KeyLookups.requireCompacted(replica, log);
+        LogLookup.requireCompacted(replica, log);
         return replica.newestWrite(log, key, deadlineNanos).map(write -> new Write(partition, log, write));
     }
 

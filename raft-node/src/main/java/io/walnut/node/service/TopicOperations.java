@@ -106,7 +106,7 @@ public final class TopicOperations {
                             seesPartitions
                                     && catalog.find(first(name))
                                             .filter(log ->
-                                                    replica.policy(log.id()).compactByKey())
+                                                    replica.logs().policy(log.id()).compactByKey())
                                             .isPresent()))
                     .filter(found -> found.log().isPresent() || found.partitions() > 0);
             Optional<Resolved> found = applied.get();
@@ -153,7 +153,7 @@ public final class TopicOperations {
                 List.copyOf(all.subList(0, Math.min(all.size(), TopicDescription.MAX_LOGS))),
                 bytes,
                 catalog.settings(series),
-                WebHook.in(replica.attributes(series.firstLogId())),
+                WebHook.in(replica.logs().attributes(series.firstLogId())),
                 lag,
                 series.count() > 0
                         && replica.topics()
@@ -161,7 +161,7 @@ public final class TopicOperations {
                                 .filter(topic -> topic.state().declared())
                                 .isPresent(),
                 all.stream()
-                        .mapToLong(log -> replica.writerEpoch(log.id()))
+                        .mapToLong(log -> replica.logs().writerEpoch(log.id()))
                         .min()
                         .orElse(0));
     }
@@ -416,7 +416,7 @@ public final class TopicOperations {
     /** Returns the settings for web hooks of a log or topic that the caller is about to append to. */
     public WebHook webHook(CallContext call, String name) throws ServiceException {
         call.authorize(ServiceOperation.APPEND, name);
-        return WebHook.in(replica.attributes(
+        return WebHook.in(replica.logs().attributes(
                 lookup.resolveAtLeader(call, TopicName.of(name)).firstLogId()));
     }
 
@@ -424,7 +424,7 @@ public final class TopicOperations {
     public WebHook knownWebHook(String name) {
         return replica.find(name)
                 .or(() -> replica.find(first(name)))
-                .map(log -> WebHook.in(replica.attributes(log.id())))
+                .map(log -> WebHook.in(replica.logs().attributes(log.id())))
                 .orElse(WebHook.NONE);
     }
 

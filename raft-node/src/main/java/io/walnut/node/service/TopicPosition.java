@@ -14,6 +14,9 @@ import java.util.stream.Stream;
  * @param offsets by the numbers of the partitions
  */
 public record TopicPosition(long newestLogId, List<Long> offsets) {
+    /** A position has an offset for each partition, and must fit into a URL or a header. */
+    public static final int MAX_PARTITIONS = 1_000;
+
     private static final Pattern TEXT = Pattern.compile("([0-9]{1,18}):([0-9]{1,18}(?:,[0-9]{1,18})*+)");
 
     public TopicPosition {

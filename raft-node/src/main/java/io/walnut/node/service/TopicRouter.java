@@ -172,7 +172,7 @@ public final class TopicRouter {
         boolean stored = replica.topics().areStored();
         NewBatch.TopicPart scope = asked && stored ? new NewBatch.TopicPart(0, null) : null;
         boolean deletes =
-                items.hasDeletes() && replica.policy(series.firstLogId()).compactByKey();
+                items.hasDeletes() && replica.logs().policy(series.firstLogId()).compactByKey();
         if (!batch.hasKeys() && !deletes) {
             return new TopicRoute(
                     series, partitions(batch, items, new Placement(series.count(), -1)), List.of(), scope);
@@ -338,7 +338,7 @@ public final class TopicRouter {
             for (int partition : KeyPartitions.searched(topic, key)) {
                 if (partition != route.partitions().get(record.ordinal())
                         && searched.test(partition)
-                        && replica.policy(keys.partition(topic, partition).id()).compactByKey()
+                        && replica.logs().policy(keys.partition(topic, partition).id()).compactByKey()
                         && keys.write(topic, partition, key, deadlineNanos)
                                 .filter(other -> other.live() || always.contains(partition))
                                 .isPresent()) {

@@ -21,8 +21,7 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 public final class TopicScan implements AutoCloseable {
-    /** A position has an offset for each partition, and must fit into a URL or a header. */
-    public static final int MAX_PARTITIONS = 1_000;
+
 
     private final LogReplica replica;
     private final ReadOperations reads;
@@ -62,8 +61,8 @@ public final class TopicScan implements AutoCloseable {
     }
 
     private void checkSize() throws ServiceException {
-        if (offsets.size() > MAX_PARTITIONS) {
-            throw ServiceException.refused("topic '" + series.name() + "' has more than " + MAX_PARTITIONS
+        if (offsets.size() > TopicPosition.MAX_PARTITIONS) {
+            throw ServiceException.refused("topic '" + series.name() + "' has more than " + TopicPosition.MAX_PARTITIONS
                     + " partitions, too many for one reader; name a partition, such as '" + series.logName(0) + "'");
         }
     }

@@ -69,13 +69,13 @@ public final class TransactionOperations {
 
     /** Returns whether a producer is the current one of an id and has begun a transaction, as far as this node has applied it. */
     public boolean hasBegun(String id, ProducerEpoch producer) {
-        return replica.transaction(id)
+        return replica.transactions().find(id)
                 .filter(known -> known.producer().equals(producer) && known.status() != TransactionInfo.Status.EMPTY)
                 .isPresent();
     }
 
     private boolean hasProducer(String id, long producerId) {
-        return replica.transaction(id)
+        return replica.transactions().find(id)
                 .filter(known -> known.producer().producerId() == producerId)
                 .isPresent();
     }
@@ -105,7 +105,7 @@ public final class TransactionOperations {
     /** Returns whether a log belongs to the open transaction of a producer, as far as this node has applied it. Does not block. */
     public boolean hasJoined(String log, ProducerEpoch producer) {
         return replica.find(log)
-                .flatMap(found -> replica.openTransaction(found.id(), producer.producerId()))
+                .flatMap(found -> replica.transactions().open(found.id(), producer.producerId()))
                 .filter(open -> open.producer().equals(producer))
                 .isPresent();
     }
@@ -158,7 +158,7 @@ public final class TransactionOperations {
 
     /** Returns whether the open transaction of a producer is pinned, as far as this node has applied it. Does not block. */
     public boolean isPinned(String id, ProducerEpoch producer) {
-        return replica.transaction(id)
+        return replica.transactions().find(id)
                 .filter(known -> known.pinned() && known.producer().equals(producer))
                 .isPresent();
     }
@@ -195,7 +195,7 @@ public final class TransactionOperations {
     }
 
     private boolean isCurrent(String id, ProducerEpoch producer) {
-        return replica.transaction(id)
+        return replica.transactions().find(id)
                 .filter(known -> known.producer().equals(producer))
                 .isPresent();
     }
@@ -204,7 +204,7 @@ public final class TransactionOperations {
     public Optional<TransactionInfo> describe(CallContext call, String id) throws ServiceException {
         return calls.run(call, ServiceOperation.DESCRIBE, Scope.TRANSACTIONAL_IDS + id, () -> {
             lookup.barrier(call, Consistency.LINEARIZABLE);
-            return replica.transaction(id);
+            return replica.transactions().find(id);
         });
     }
 
@@ -212,7 +212,7 @@ public final class TransactionOperations {
     public List<TransactionInfo> list(CallContext call) throws ServiceException {
         return calls.run(call, ServiceOperation.LIST, "", () -> {
             lookup.barrier(call, Consistency.LINEARIZABLE);
-            return replica.transactions().stream()
+            return replica.transactions().all().stream()
                     .filter(known -> call.may(ServiceOperation.DESCRIBE, Scope.TRANSACTIONAL_IDS + known.id()))
                     .toList();
         });

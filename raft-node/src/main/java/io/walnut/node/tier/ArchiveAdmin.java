@@ -122,7 +122,7 @@ public final class ArchiveAdmin implements AutoCloseable {
 
     private Stream<Place> placesIn(Pack pack, Extent extent, @Nullable List<PackSalvage.Loss> losses) {
         var whole = List.of(new PackSalvage.Loss(extent.logId(), extent.fromOffset(), extent.toOffset()));
-        return member.index().describe(extent.logId()).stream()
+        return member.state().logs().describe(extent.logId()).stream()
                 .flatMap(log -> Objects.requireNonNullElse(losses, whole).stream()
                         .filter(loss -> loss.logId() == log.id()
                                 && loss.toOffset() > Math.max(log.startOffset(), extent.fromOffset())
@@ -176,7 +176,7 @@ public final class ArchiveAdmin implements AutoCloseable {
     }
 
     private boolean covers(List<Place> places, Pack pack, PackSalvage.Loss loss) {
-        String log = member.index().describe(loss.logId()).map(LogInfo::name).orElse("");
+        String log = member.state().logs().describe(loss.logId()).map(LogInfo::name).orElse("");
         return places.stream()
                 .anyMatch(place -> place.pack.equals(pack.name())
                         && place.log.equals(log)
@@ -248,7 +248,7 @@ public final class ArchiveAdmin implements AutoCloseable {
     }
 
     private ArchiveIndex index() {
-        return member.index().archive();
+        return member.state().archive();
     }
 
     @Override

@@ -32,7 +32,7 @@ final class ArchiveRetention {
 
     /** Always returns false, because the next log should wait for the next interval. */
     boolean step(TierMember.Round round) throws IOException {
-        ArchiveIndex index = member.index().archive();
+        ArchiveIndex index = member.state().archive();
         if (due.isEmpty() && round.isAfter(searchedMs, config.interval().multipliedBy(SEARCH_INTERVALS))) {
             searchedMs = round.nowMs();
             due.addAll(index.expiringExtents(searchedMs));
@@ -65,8 +65,7 @@ final class ArchiveRetention {
     }
 
     private boolean removesRecords(long logId, long beforeOffset) {
-        return member.index()
-                .span(logId, 0, 0)
+        return member.state().batches().span(logId, 0, 0)
                 .filter(log -> log.compaction().removed().skipBack(beforeOffset)
                         > log.log().startOffset())
                 .isPresent();

@@ -1,5 +1,6 @@
 package io.walnut.node.tier;
 
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.node.config.TierConfig;
 import io.walnut.node.pack.ArchiveBlock;
 import io.walnut.node.pack.ExtentWriter;
@@ -96,17 +97,17 @@ final class Archiver {
     }
 
     private boolean isLocal(long logId, long offset) {
-        LogStateMachine index = member.index();
-        return index.policy(logId).archives()
-                && offset >= index.archive().extents(logId).endOffset()
-                && index.describe(logId)
+        LogStateMachine state = member.state();
+        return state.logs().policy(logId).archives()
+                && offset >= state.archive().extents(logId).endOffset()
+                && state.logs().describe(logId)
                         .filter(log -> offset >= log.startOffset())
                         .isPresent();
     }
 
     private void plan(TierMember.Round round) {
         List<ArchiveIndex.Backlog> all =
-                new ArrayList<>(member.index().archive().backlogs(round.nowMs()));
+                new ArrayList<>(member.state().archive().backlogs(round.nowMs()));
         backlogBytes = bytes(all);
         all.removeIf(log -> stalled.containsKey(log.logId())
                 && !round.isAfter(
@@ -135,7 +136,7 @@ final class Archiver {
 
     /** Fills a pack from the plan. A log that does not fit goes to the end of the plan with its rest. */
     private List<Share> takeShares(TierMember.Round round, Map<Long, ArchiveIndex.Uploading> uploading) {
-        ArchiveIndex index = member.index().archive();
+        ArchiveIndex index = member.state().archive();
         List<Share> shares = new ArrayList<>();
         long bytesLeft = config.packBytes();
         int batchesLeft = config.packBytes() / LOCATION_BYTES;
@@ -198,11 +199,11 @@ final class Archiver {
     }
 
     private List<ExtentWriter> encode(TierMember.Round round, List<Share> shares) {
-        LogStateMachine index = member.index();
-        Map<Extent, List<ArchiveBlock>> old = readJoined(index.archive(), shares);
+        LogStateMachine state = member.state();
+        Map<Extent, List<ArchiveBlock>> old = readJoined(state.archive(), shares);
         var copier = new BatchCopier(member);
         for (Share share : shares) {
-            LogStateMachine.Span log = index.span(share.logId, 0, 0).orElse(null);
+            Batches.Span log = state.batches().span(share.logId, 0, 0).orElse(null);
             if (log != null) {
                 List<Extent> joined = old.keySet().containsAll(share.joined) ? share.joined : List.of();
                 long from = joined.isEmpty()
@@ -210,7 +211,7 @@ final class Archiver {
                         : joined.getFirst().fromOffset();
                 var extent = new ExtentWriter(
                                 share.logId, Math.max(from, log.log().startOffset()), config.blockBytes())
-                        .withoutDeadRecords(index);
+                        .withoutDeadRecords(state);
                 joined.forEach(each -> extent.addAll(Objects.requireNonNull(old.remove(each))));
                 copier.add(extent, share.local.batches(), log.compaction().removed());
             }

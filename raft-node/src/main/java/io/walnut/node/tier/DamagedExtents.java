@@ -38,7 +38,7 @@ final class DamagedExtents {
     /** Returns the live extents of a pack, sorted by log and offset. */
     List<Extent> in(PackId pack) throws IOException {
         ExtentReader extents = reader.get();
-        if (extents.index().archive().pack(pack).isEmpty()) {
+        if (extents.state().archive().pack(pack).isEmpty()) {
             return List.of(); // after a restart, the state may not have reached the pack yet
         }
         List<Extent> found = known.getIfPresent(pack);
@@ -57,7 +57,7 @@ final class DamagedExtents {
                         problems.findings().keySet().stream()
                                 .map(Pack::id)
                                 .filter(other -> other.compareTo(pack) > 0
-                                        && extents.index().archive().pack(other).isPresent()))
+                                        && extents.state().archive().pack(other).isPresent()))
                 .toList());
         while (!search.step(extents)) {
             if (Thread.currentThread().isInterrupted()) {

@@ -48,7 +48,7 @@ final class ExtentPager {
         }
         return extents.stream()
                 .filter(extent ->
-                        member.index().archive().extents(extent.logId()).has(extent))
+                        member.state().archive().extents(extent.logId()).has(extent))
                 .toList();
     }
 }

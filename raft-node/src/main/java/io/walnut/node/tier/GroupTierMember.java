@@ -26,7 +26,7 @@ record GroupTierMember(RaftMember group, GroupLeader leader, NodeConfig config) 
 
     /** Returns empty unless this member leads a cluster that can have archived records. */
     Optional<Round> round() {
-        if (!group.isReadyLeader() || index().version() < StateVersion.ARCHIVE) {
+        if (!group.isReadyLeader() || state().version() < StateVersion.ARCHIVE) {
             return Optional.empty();
         }
         String history = group.history();
@@ -50,8 +50,8 @@ record GroupTierMember(RaftMember group, GroupLeader leader, NodeConfig config) 
     }
 
     @Override
-    public LogStateMachine index() {
-        return group.logs().pages().index();
+    public LogStateMachine state() {
+        return group.logs().pages().state();
     }
 
     @Override

@@ -41,7 +41,7 @@ final class LineageWriter {
 
     /** An idle cluster leaves marks too, because a copy must learn of it before the copy's delete delay ends. Returns false. */
     boolean step(TierMember.Round round) throws IOException {
-        if (!marked.equals(barred()) || (member.index().archive().packCount() > 0 && isDue(round))) {
+        if (!marked.equals(barred()) || (member.state().archive().packCount() > 0 && isDue(round))) {
             update(round);
             PackId barred = barred();
             deleteOldMarks(round);
@@ -110,7 +110,7 @@ final class LineageWriter {
         linkedTo = barred();
         if (!lineage.hasLink(linkedTo)) { // a link in the wrong store would be missing in the right one
             store.requireSharedBy(round.history(), member.votersInDirectory());
-            store.requireRecentPack(member.index().archive());
+            store.requireRecentPack(member.state().archive());
         }
         long number = linkedTo.term() == round.term()
                 ? linkedTo.number() + random.nextLong(1L << Lineage.RUN_BITS, 1L << (2 * Lineage.RUN_BITS))
@@ -127,7 +127,7 @@ final class LineageWriter {
     Lineage read(TierMember.Round round) throws IOException {
         List<String> names = new ArrayList<>();
         store.list(Lineage.folder(round.history()), names::add);
-        var lineage = new Lineage(names, barred(), member.index().version() < StateVersion.LINEAGE);
+        var lineage = new Lineage(names, barred(), member.state().version() < StateVersion.LINEAGE);
         requireCurrent(round);
         List<PackId> foreign = lineage.foreignMarks();
         if (!foreign.isEmpty() && problems.sharing().isEmpty()) {
@@ -163,6 +163,6 @@ final class LineageWriter {
     }
 
     private PackId barred() {
-        return member.index().archive().barred();
+        return member.state().archive().barred();
     }
 }

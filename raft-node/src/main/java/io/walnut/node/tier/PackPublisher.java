@@ -60,7 +60,7 @@ final class PackPublisher {
                     break;
                 }
                 if (running.isEmpty()) {
-                    store.requireRecentPack(member.index().archive());
+                    store.requireRecentPack(member.state().archive());
                     prepare(round);
                 }
                 hasFailed = true;

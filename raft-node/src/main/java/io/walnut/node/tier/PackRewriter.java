@@ -1,5 +1,6 @@
 package io.walnut.node.tier;
 
+import io.walnut.wal.logs.machine.Batches;
 import com.google.common.collect.Lists;
 import io.walnut.node.config.TierConfig;
 import io.walnut.node.pack.ArchiveBlock;
@@ -105,7 +106,7 @@ final class PackRewriter {
         if (search == null && round.isAfter(searchedMs, config.pause(SEARCH_INTERVALS))) {
             searchedMs = round.nowMs();
             reportLatePacks(round);
-            search = new ExtentSearch(duePacks(member.index().archive(), round));
+            search = new ExtentSearch(duePacks(member.state().archive(), round));
             searchedPacks = search.found().size();
         }
         if (search != null && search.step(member.extents())) {
@@ -122,7 +123,7 @@ final class PackRewriter {
         var salvage = new PackSalvage(store, pack);
         List<ExtentWriter> copies = new ArrayList<>();
         for (Extent extent : pager.takeOut(damaged.in(pack.id()))) {
-            LogStateMachine.Span log = member.index().span(extent.logId(), 0, 0).orElse(null);
+            Batches.Span log = member.state().batches().span(extent.logId(), 0, 0).orElse(null);
             if (log == null || log.log().startOffset() >= extent.toOffset()) {
                 continue;
             }
@@ -137,7 +138,7 @@ final class PackRewriter {
                         loss.toOffset(),
                         pack.name()));
                 copies.add(
-                        new ExtentWriter(extent.logId(), from, config.blockBytes()).withoutDeadRecords(member.index()));
+                        new ExtentWriter(extent.logId(), from, config.blockBytes()).withoutDeadRecords(member.state()));
                 PackSalvage.copy(parts, log.compaction().removed(), copies.getLast());
             }
         }
@@ -153,7 +154,7 @@ final class PackRewriter {
                     - 2 * config.deleteDelay().toMillis();
             problems.report(
                     ERASE,
-                    member.index().archive().packsWithDeadBytes().stream()
+                    member.state().archive().packsWithDeadBytes().stream()
                             .filter(usage -> !usage.isUnused()
                                     && usage.pack().history().equals(round.history())
                                     && usage.hasWaited(allowedMs, round.nowMs()))
@@ -220,7 +221,7 @@ final class PackRewriter {
     }
 
     private List<ExtentWriter> copy(List<Extent> wanted) throws IOException {
-        ArchiveIndex index = member.index().archive();
+        ArchiveIndex index = member.state().archive();
         List<Extent> extents = new ArrayList<>();
         for (Extent extent : wanted) {
             if (member.extents().isLive(extent)) {
@@ -236,7 +237,7 @@ final class PackRewriter {
             if (blocks != null && !log.isEmpty() && log.startOffset() < extent.toOffset()) {
                 copies.add(new ExtentWriter(
                                 extent.logId(), Math.max(log.startOffset(), extent.fromOffset()), config.blockBytes())
-                        .withoutDeadRecords(member.index()));
+                        .withoutDeadRecords(member.state()));
                 copies.getLast().addAll(blocks);
             }
         }

@@ -44,7 +44,7 @@ final class PackScrubber {
             TierProblems problems,
             TierConfig config,
             Optional<Path> positionFile) {
-        this.index = () -> reader.get().index().archive();
+        this.index = () -> reader.get().state().archive();
         this.extents = new DamagedExtents(reader, problems);
         this.position = new ScrubPosition(positionFile, store.environment);
         this.store = store;

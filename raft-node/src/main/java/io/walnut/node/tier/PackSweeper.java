@@ -285,6 +285,6 @@ final class PackSweeper {
     }
 
     private ArchiveIndex index() {
-        return member.index().archive();
+        return member.state().archive();
     }
 }

@@ -14,7 +14,7 @@ interface TierMember {
     Environment environment();
 
     /** Returns the applied state. After a snapshot has been installed, this is another object. */
-    LogStateMachine index();
+    LogStateMachine state();
 
     /** Reads and verifies a command in the WAL. */
     ByteBuffer readCommand(long lsn) throws IOException;
@@ -35,7 +35,7 @@ interface TierMember {
     boolean isFull();
 
     default ExtentReader extents() {
-        return new ExtentReader(index(), this::readCommand);
+        return new ExtentReader(state(), this::readCommand);
     }
 
     /** Returns the voters if the store is a directory, which they might not share, and otherwise none. */

@@ -81,7 +81,7 @@ public final class TieredStorage implements AutoCloseable {
     /** Starts the threads. Returns what stops them, which must happen before the group is closed. */
     public AutoCloseable start(RaftMember group, GroupLeader leader, NodeMetrics metrics, Path groupDirectory) {
         var member = new GroupTierMember(group, leader, config);
-        Supplier<ArchiveIndex> index = () -> member.index().archive();
+        Supplier<ArchiveIndex> index = () -> member.state().archive();
         Duration interval = config.tier().interval();
         Optional<TierLeader> work = store.map(packs -> new TierLeader(
                 member, packs, reader, problems, config.tier(), config.limits().entryBytes()));
@@ -141,7 +141,7 @@ public final class TieredStorage implements AutoCloseable {
 
     private void startGate(GroupTierMember member, Path groupDirectory) {
         // Only release 0.3.0 writes a first pack without a sweep before it, and that pack may be of any age.
-        long sweptMs = member.index().archive().barred().equals(PackId.NONE) ? 0 : environment.millis();
+        long sweptMs = member.state().archive().barred().equals(PackId.NONE) ? 0 : environment.millis();
         var started = new StandbyGate(groupDirectory, store, config.tier(), member::isStandby, sweptMs);
         gate = Optional.of(started);
         member.group().logs().applyPacksOnlyIf(started::mayApply);
@@ -151,7 +151,7 @@ public final class TieredStorage implements AutoCloseable {
                             StandbyGate.ACTION,
                             () -> started.step(
                                     environment.millis(),
-                                    member.index().archive().barred()));
+                                    member.state().archive().barred()));
                 })
                 .repeat(environment, threads, Duration.ZERO, () -> Duration.ZERO);
     }
@@ -217,7 +217,7 @@ public final class TieredStorage implements AutoCloseable {
     }
 
     private void watch(GroupTierMember member) {
-        ArchiveIndex index = member.index().archive();
+        ArchiveIndex index = member.state().archive();
         problems.report(
                 "serve a read", reader.recheck(index, config.tier().interval().multipliedBy(5)));
         problems.report(

@@ -79,7 +79,7 @@ class KeyIndexTest {
     }
 
     private long end() {
-        return logs.describe(1).orElseThrow().endOffset();
+        return logs.logs().describe(1).orElseThrow().endOffset();
     }
 
     private static byte[] key(int number) {
@@ -276,8 +276,8 @@ class KeyIndexTest {
                 apply(new Command.Append(nowMs, IdempotencyLog.dueBatches(logs, 1 << 20)));
             }
         }
-        for (long logId : logs.ids()) {
-            lost.add(logs.locate(logId, 0, 1).getFirst().lsn());
+        for (long logId : logs.logs().ids()) {
+            lost.add(logs.batches().locate(logId, 0, 1).getFirst().lsn());
         }
         try (KeyIndex index = open()) {
             assertThatThrownBy(() -> check(index, IntStream.of(0))).hasCauseInstanceOf(AcceptedLossException.class);

@@ -43,7 +43,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class LagMonitorTest {
-    private final LogStateMachine index = new LogStateMachine();
+    private final LogStateMachine state = new LogStateMachine();
     private long lsn;
     private long nowMs = 1_000_000;
     private boolean stale;
@@ -92,7 +92,7 @@ class LagMonitorTest {
         long log = create("log");
         move(log, 0);
         apply(new Command.InitTransactions(nowMs, "id", 60_000, 7, null));
-        ProducerEpoch producer = index.transaction("id").orElseThrow().producer();
+        ProducerEpoch producer = state.transactions().find("id").orElseThrow().producer();
         apply(new Command.JoinTransaction(nowMs, "id", producer, List.of(log)));
         apply(new Command.Append(
                 nowMs,
@@ -196,7 +196,7 @@ class LagMonitorTest {
             nowMs++;
             append(create("log-" + i), 1 + random.nextInt(100_000));
         }
-        List<Long> ids = new ArrayList<>(index.ids());
+        List<Long> ids = new ArrayList<>(state.logs().ids());
         Collections.shuffle(ids, random);
         for (long id : ids) {
             nowMs++;
@@ -273,7 +273,7 @@ class LagMonitorTest {
     void timesComeFromIndexFiles(@TempDir Path directory) throws IOException {
         int logs = Integer.getInteger("walnut.logs", 2_000);
         long beganMs = nowMs;
-        try (var files = new IndexMaintenance(index, FileChannelStorage.at(directory), null, logs, () -> {})) {
+        try (var files = new IndexMaintenance(state, FileChannelStorage.at(directory), null, logs, () -> {})) {
             for (int i = 0; i < logs; i++) {
                 long log = create("log-" + i);
                 append(log, 1);
@@ -283,7 +283,7 @@ class LagMonitorTest {
             while (files.step(Long.MAX_VALUE)) {
                 /* until all batches are in files */
             }
-            assertThat(index.batchesInHeap()).isZero();
+            assertThat(state.batches().inHeap()).isZero();
             for (int cursors : List.of(1, logs)) {
                 LongStream.rangeClosed(1, cursors).forEach(log -> move(log, 1));
                 long beganNanos = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
@@ -300,7 +300,7 @@ class LagMonitorTest {
     }
 
     private LagMonitor monitor(int limit) {
-        return new LagMonitor(() -> new Backlogs(index), () -> stale, () -> Instant.ofEpochMilli(nowMs), limit);
+        return new LagMonitor(() -> state.backlogs(), () -> stale, () -> Instant.ofEpochMilli(nowMs), limit);
     }
 
     private LagReading readingAfter(long ms) {
@@ -317,7 +317,7 @@ class LagMonitorTest {
 
     private long create(String name) {
         apply(new Command.Create(nowMs, name));
-        return index.describe(name).orElseThrow().id();
+        return state.logs().describe(name).orElseThrow().id();
     }
 
     private void append(long log, int records) {
@@ -333,6 +333,6 @@ class LagMonitorTest {
     }
 
     private void apply(Command command) {
-        assertThat(index.apply(lsn++, command.encode())).isNotInstanceOf(Result.Rejected.class);
+        assertThat(state.apply(lsn++, command.encode())).isNotInstanceOf(Result.Rejected.class);
     }
 }

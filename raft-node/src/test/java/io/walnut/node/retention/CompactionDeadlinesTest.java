@@ -15,10 +15,10 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class CompactionDeadlinesTest {
-    private final LogStateMachine index = new LogStateMachine();
+    private final LogStateMachine state = new LogStateMachine();
 
     private void apply(Command command) {
-        assertThat(index.apply(index.nextLsn(), command.encode())).isNotInstanceOf(Result.Rejected.class);
+        assertThat(state.apply(state.nextLsn(), command.encode())).isNotInstanceOf(Result.Rejected.class);
     }
 
     /** Appends to the second partition, which has the id 2, at the time 1,000. */
@@ -36,25 +36,25 @@ class CompactionDeadlinesTest {
     @Test
     void aPartitionIsDueOnceWhenItsOldestNewRecordReachesTheLag() {
         fillTopic(500);
-        assertThat(CompactionDeadlines.due(index, 1_499)).isEmpty();
-        assertThat(CompactionDeadlines.due(index, 1_500)).containsExactly(2L);
-        assertThat(index.dueToBeCompacted(1_500)).isEmpty();
+        assertThat(CompactionDeadlines.due(state, 1_499)).isEmpty();
+        assertThat(CompactionDeadlines.due(state, 1_500)).containsExactly(2L);
+        assertThat(state.compactions().due(1_500)).isEmpty();
 
         apply(new Command.Compact(2, 0, new Compaction(OffsetRanges.NONE, 2, 1_500, Compaction.NEVER)));
-        assertThat(CompactionDeadlines.due(index, 1_000_000)).isEmpty();
+        assertThat(CompactionDeadlines.due(state, 1_000_000)).isEmpty();
     }
 
     @Test
     void anExpiredDeleteHasTheSameDeadline() {
         fillTopic(500);
         apply(new Command.Compact(2, 0, new Compaction(OffsetRanges.NONE, 2, 1_500, 9_000)));
-        assertThat(CompactionDeadlines.due(index, 9_499)).isEmpty();
-        assertThat(CompactionDeadlines.due(index, 9_500)).containsExactly(2L);
+        assertThat(CompactionDeadlines.due(state, 9_499)).isEmpty();
+        assertThat(CompactionDeadlines.due(state, 9_500)).containsExactly(2L);
     }
 
     @Test
     void theDefaultOfKafkaIsNoDeadline() {
         fillTopic(Long.MAX_VALUE);
-        assertThat(CompactionDeadlines.due(index, 1L << 50)).isEmpty();
+        assertThat(CompactionDeadlines.due(state, 1L << 50)).isEmpty();
     }
 }

@@ -55,10 +55,10 @@ class KeyCompactionTest {
 
     private static final class Log {
         final Map<Long, DeleteHolds> unstored = new HashMap<>();
-        LogStateMachine index = new LogStateMachine();
+        LogStateMachine state = new LogStateMachine();
         final List<ByteBuffer> commands = new ArrayList<>();
         int entriesRead;
-        final PageReader pages = new PageReader(() -> index, lsn -> {
+        final PageReader pages = new PageReader(() -> state, lsn -> {
             entriesRead++;
             return commands.get((int) lsn);
         });
@@ -80,13 +80,13 @@ class KeyCompactionTest {
 
         void apply(Command command) {
             commands.add(command.encode());
-            if (index.apply(commands.size() - 1L, commands.getLast()) instanceof Result.Rejected rejected) {
+            if (state.apply(commands.size() - 1L, commands.getLast()) instanceof Result.Rejected rejected) {
                 throw new Refused(rejected);
             }
         }
 
         LogInfo info() {
-            return index.describe(1).orElseThrow();
+            return state.logs().describe(1).orElseThrow();
         }
 
         void append(List<Record> batch, int codec) {
@@ -273,7 +273,7 @@ class KeyCompactionTest {
                     assertThat(log.compactAfter(KEEP_DELETES_MS)).isEqualTo(log.survivors());
                     left = log.survivors();
                 }
-                assertThat(log.index.dueToBeCompacted(log.now)).isEmpty();
+                assertThat(log.state.compactions().due(log.now)).isEmpty();
             }
             long from = random.nextLong(log.info().startOffset(), log.records.size() + 1L);
             assertThat(log.read(from, random.nextInt(1, 1_000), BatchView::deletes))
@@ -319,8 +319,8 @@ class KeyCompactionTest {
         log.apply(new Command.Upgrade(StateVersion.DELETE_HOLDS));
         assertThat(log.compactAfter(1)).containsExactly(1L);
         var image = new ByteArrayOutputStream();
-        log.index.save(image);
-        log.index = LogStateMachine.load(new ByteArrayInputStream(image.toByteArray()));
+        log.state.save(image);
+        log.state = LogStateMachine.load(new ByteArrayInputStream(image.toByteArray()));
         log.unstored.clear();
         assertThat(log.compactAfter(KEEP_DELETES_MS - 2)).containsExactly(1L);
         assertThat(log.compactAfter(1)).isEmpty();
@@ -357,8 +357,8 @@ class KeyCompactionTest {
         log.now += KEEP_DELETES_MS;
         log.append(List.of(keyed(1)), 0);
         assertThat(log.compactAfter(KEEP_DELETES_MS - 1)).containsExactly(1L, 2L);
-        assertThat(log.index.dueToBeCompacted(log.now)).isEmpty();
-        assertThat(log.index.dueToBeCompacted(log.now + 1)).containsExactly(1L);
+        assertThat(log.state.compactions().due(log.now)).isEmpty();
+        assertThat(log.state.compactions().due(log.now + 1)).containsExactly(1L);
         log.scheduled = false;
         assertThat(log.compactAfter(0)).containsExactly(2L);
     }
@@ -413,12 +413,12 @@ class KeyCompactionTest {
         log.append(List.of(keyed(1)), 0);
         log.append(List.of(keyed(1).toBuilder().clearValue().setDelete(true).build()), 0);
         assertThat(log.compact(bounds, 1)).isTrue();
-        assertThat(log.index.neededLsn()).isEqualTo(3);
+        assertThat(log.state.batches().neededLsn()).isEqualTo(3);
         log.now += KEEP_DELETES_MS;
-        assertThat(log.index.dueToBeCompacted(log.now - 1)).isEmpty();
-        assertThat(log.index.dueToBeCompacted(log.now)).containsExactly(1L);
+        assertThat(log.state.compactions().due(log.now - 1)).isEmpty();
+        assertThat(log.state.compactions().due(log.now)).containsExactly(1L);
         assertThat(log.compact(bounds, 1)).isTrue();
-        assertThat(log.index.neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
+        assertThat(log.state.batches().neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
     }
 
     @Test
@@ -464,9 +464,9 @@ class KeyCompactionTest {
 
         log.compact(bounds, 10);
         assertThat(log.read(0, 1000, null)).containsExactly(1L, 2L, 3L);
-        assertThat(log.index.dueToBeCompacted(log.now)).isEmpty();
+        assertThat(log.state.compactions().due(log.now)).isEmpty();
 
-        assertThat(log.index.dueToBeCompacted(++log.now)).containsExactly(1L);
+        assertThat(log.state.compactions().due(++log.now)).containsExactly(1L);
         log.compact(bounds, 10);
         assertThat(log.read(0, 1000, null)).containsExactly(3L);
     }
@@ -485,10 +485,10 @@ class KeyCompactionTest {
 
         log.compact(bounds, 10);
         assertThat(log.read(0, 1000, null)).containsExactly(1L);
-        assertThat(log.index.dueToBeCompacted(log.now)).isEmpty();
+        assertThat(log.state.compactions().due(log.now)).isEmpty();
 
         log.apply(new Command.Configure(0, "log", 1, false, Map.of(Setting.KEEP_DELETES_MS, 1L)));
-        assertThat(log.index.dueToBeCompacted(log.now)).containsExactly(1L);
+        assertThat(log.state.compactions().due(log.now)).containsExactly(1L);
         assertThat(log.compactAfter(0)).containsExactly(1L);
         assertThat(log.compactAfter(1)).isEmpty();
     }

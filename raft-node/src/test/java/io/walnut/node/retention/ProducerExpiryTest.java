@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 class ProducerExpiryTest {
     private static final long DAY = 86_400_000;
 
-    private final LogStateMachine index = new LogStateMachine();
+    private final LogStateMachine state = new LogStateMachine();
     private final ProducerExpiry expiry = new ProducerExpiry(Duration.ofDays(1), () -> 1 << 20);
     private long lsn;
 
@@ -31,27 +31,27 @@ class ProducerExpiryTest {
     void onlyManyIdleProducersNeedTheUpgradeAndAreForgottenRightAfterIt() {
         addProducers(1, 100, 0);
         addProducers(101, 1_000, 2 * DAY);
-        expiry.round(index, () -> 2 * DAY, this::apply);
+        expiry.round(state, () -> 2 * DAY, this::apply);
         assertThat(expiry.needsUpgrade()).isFalse();
-        expiry.round(index, () -> 4 * DAY, this::apply);
+        expiry.round(state, () -> 4 * DAY, this::apply);
         assertThat(expiry.needsUpgrade()).isTrue();
-        assertThat(index.heapUsage().producers().count()).isEqualTo(1_000);
+        assertThat(state.heapUsage().producers().count()).isEqualTo(1_000);
 
         apply(new Command.Upgrade(StateVersion.latest()));
-        expiry.round(index, () -> 4 * DAY, this::apply);
-        assertThat(index.heapUsage().producers().count()).isZero();
+        expiry.round(state, () -> 4 * DAY, this::apply);
+        assertThat(state.heapUsage().producers().count()).isZero();
     }
 
     @Test
     void aFailedCommandIsRepeatedInTheNextRound() {
         apply(new Command.Upgrade(StateVersion.latest()));
         addProducers(1, 1, 0);
-        assertThatThrownBy(() -> expiry.round(index, () -> 2 * DAY, _ -> {
+        assertThatThrownBy(() -> expiry.round(state, () -> 2 * DAY, _ -> {
                     throw new IllegalStateException("no majority");
                 }))
                 .hasMessage("no majority");
-        expiry.round(index, () -> 2 * DAY, this::apply);
-        assertThat(index.heapUsage().producers().count()).isZero();
+        expiry.round(state, () -> 2 * DAY, this::apply);
+        assertThat(state.heapUsage().producers().count()).isZero();
     }
 
     private void addProducers(int first, int last, long timeMs) {
@@ -61,6 +61,6 @@ class ProducerExpiryTest {
     }
 
     private void apply(Command command) {
-        assertThat(index.apply(lsn++, command.encode())).isNotInstanceOf(Result.Rejected.class);
+        assertThat(state.apply(lsn++, command.encode())).isNotInstanceOf(Result.Rejected.class);
     }
 }

@@ -28,10 +28,10 @@ import org.jspecify.annotations.Nullable;
 
 /** The only member of a group, with the real state and its entries in memory. A test can hold back entries and barriers. Thread-safe. */
 public final class InMemoryMember implements RaftMember {
-    private final LogsState state = new LogsState();
+    private final LogsState replicated = new LogsState();
     private final Map<Long, ByteBuffer> entries = new ConcurrentHashMap<>();
     private final LogView view = new LogView(
-            state, _ -> lsn -> Objects.requireNonNull(entries.get(lsn)).duplicate());
+            replicated, _ -> lsn -> Objects.requireNonNull(entries.get(lsn)).duplicate());
     private final ClusterClock clock = new ClusterClock(new OwnClock(), Environment.system());
 
     // Guarded by this.
@@ -58,9 +58,9 @@ public final class InMemoryMember implements RaftMember {
     /** Loads the snapshot of a member that has applied one more command. */
     public synchronized void loadSnapshotAfter(Command command) throws IOException {
         try (LogsState other = new LogsState()) {
-            other.load(imageOf(state));
+            other.load(imageOf(replicated));
             ByteBuffer _ = other.apply(store(command.encode()), command.encode());
-            state.load(imageOf(other));
+            replicated.load(imageOf(other));
         }
     }
 
@@ -116,7 +116,7 @@ public final class InMemoryMember implements RaftMember {
 
     private synchronized Applied applyEntry(ByteBuffer command) {
         long index = store(command);
-        return new Applied(index, state.apply(index, command.duplicate()));
+        return new Applied(index, replicated.apply(index, command.duplicate()));
     }
 
     private long store(ByteBuffer command) {
@@ -254,7 +254,7 @@ public final class InMemoryMember implements RaftMember {
 
         @Override
         public long stateTimeMs() {
-            return state.index().timeMs();
+            return replicated.state().timeMs();
         }
     }
 }

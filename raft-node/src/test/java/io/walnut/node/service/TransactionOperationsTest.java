@@ -244,7 +244,7 @@ class TransactionOperationsTest {
                 Environment.system())) {
             await(
                     "the transaction has ended",
-                    () -> member.replica.openTransactions(1).isEmpty());
+                    () -> member.replica.transactions().openIn(1).isEmpty());
         }
 
         assertThat(read(0, true)).containsExactly(0L, 2L);

@@ -53,7 +53,7 @@ class ColdReadTest {
         sim.append(100, log);
         sim.elect().archiveAll();
         sim.append(10, log);
-        assertThat(sim.index.archive().extents(log).endOffset()).isEqualTo(200);
+        assertThat(sim.state.archive().extents(log).endOffset()).isEqualTo(200);
     }
 
     @AfterEach
@@ -71,12 +71,12 @@ class ColdReadTest {
             assertThat(pages.read(log, one(offset, null)))
                     .isEqualTo(sim.modelPages().read(log, one(offset, null)));
             long timeMs = 1_000_000 + 5 * offset;
-            assertThat(pages.offsetAt(log, timeMs)).isEqualTo(sim.model.offsetAt(log, timeMs));
-            long exact = sim.model.skipToRecordTime(log, offset, 220, 950).orElseThrow();
+            assertThat(pages.offsetAt(log, timeMs)).isEqualTo(sim.model.batches().offsetAt(log, timeMs));
+            long exact = sim.model.batches().skipToRecordTime(log, offset, 220, 950).orElseThrow();
             assertThat(pages.skipToRecordTime(log, offset, 220, 950).orElseThrow())
                     .isBetween(offset, exact);
         }
-        assertThat(sim.index.highestRecordTime(log, 220)).isEqualTo(sim.model.highestRecordTime(log, 220));
+        assertThat(sim.state.batches().highestRecordTime(log, 220)).isEqualTo(sim.model.batches().highestRecordTime(log, 220));
         assertThat(pages.skipToRecordTime(log, 0, 220, 1_000)).contains(220L);
     }
 
@@ -116,10 +116,10 @@ class ColdReadTest {
                 try (var reader = new ArchiveReader(store, cacheBytes, LONG, Environment.system())) {
                     assertThatThrownBy(() -> TierSimulation.readAll(sim.pages(reader), log))
                             .hasCauseInstanceOf(ArchiveUnavailableException.class);
-                    assertThat(reader.recheck(sim.index.archive(), LONG)).isPresent();
+                    assertThat(reader.recheck(sim.state.archive(), LONG)).isPresent();
                     store.transfer = UnaryOperator.identity();
                     assertThat(TierSimulation.readAll(sim.pages(reader), log)).isEqualTo(expected);
-                    assertThat(reader.recheck(sim.index.archive(), LONG)).isEmpty();
+                    assertThat(reader.recheck(sim.state.archive(), LONG)).isEmpty();
                 }
             }
         }
@@ -142,17 +142,17 @@ class ColdReadTest {
         assertThatThrownBy(() -> sim.pages(reader).read(log, one(0, LONG)))
                 .hasCauseInstanceOf(ArchiveUnavailableException.class)
                 .hasMessageContaining("no answer within 100ms");
-        assertThat(reader.recheck(sim.index.archive(), Duration.ZERO)).isPresent();
+        assertThat(reader.recheck(sim.state.archive(), Duration.ZERO)).isPresent();
         answers.complete(true);
         await(
                 "the problem has ended",
-                () -> reader.recheck(sim.index.archive(), Duration.ZERO).isEmpty());
+                () -> reader.recheck(sim.state.archive(), Duration.ZERO).isEmpty());
     }
 
     @Test
     void readThatRacesWithTheReleaseOfTheLocalCopyGoesToTheStore() throws IOException {
         var pages = new PageReader(
-                () -> sim.index,
+                () -> sim.state,
                 lsn -> {
                     sim.elect().archiveAll();
                     return sim.readCommand(lsn);
@@ -184,7 +184,7 @@ class ColdReadTest {
             large.elect().archiveAll();
             PageReader pages =
                     large.pages(large.reader(new SteppedStore(large.objects), 256 << 10, Duration.ofDays(1)));
-            Set<Long> waiting = new HashSet<>(large.index.ids());
+            Set<Long> waiting = new HashSet<>(large.state.logs().ids());
             await("each log has delivered a page", () -> {
                 waiting.removeIf(id -> assertDoesNotThrow(() -> pages.read(id, one(0, Duration.ZERO)))
                                 .orElseThrow()
@@ -208,7 +208,7 @@ class ColdReadTest {
             assertThat(TierSimulation.readAll(large.pages(counted), id))
                     .isEqualTo(TierSimulation.readAll(large.modelPages(), id));
             assertThat(counted.fetchedBytes.get())
-                    .isLessThanOrEqualTo(large.index.archive().packBytes());
+                    .isLessThanOrEqualTo(large.state.archive().packBytes());
             assertThat(counted.fetchedBytes.get() / requests.get()).isGreaterThan(4 << 10);
         }
     }
@@ -256,7 +256,7 @@ class ColdReadTest {
             large.elect().archiveAll();
             var counted = new SteppedStore(large.objects);
             assertThat(TierSimulation.readAll(large.pages(counted), logs[500])).hasSize(20);
-            long bytes = large.model.details("log500").orElseThrow().bytes();
+            long bytes = large.model.logs().details("log500").orElseThrow().bytes();
             assertThat(counted.fetchedBytes.get()).isBetween(bytes, bytes * 3 / 2);
         }
     }

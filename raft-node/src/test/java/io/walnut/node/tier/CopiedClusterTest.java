@@ -155,7 +155,7 @@ class CopiedClusterTest {
     void leaderWithoutLineageIsAcceptedOnlyWhileTheStateAllowsItsRelease() {
         source.apply(new Command.SweepPacks(
                 source.nowMs, 1, new PackId(source.elect().round().term(), 7)));
-        boolean allowed = source.index.version() < StateVersion.LINEAGE;
+        boolean allowed = source.state.version() < StateVersion.LINEAGE;
         TierSimulation.Leader next = source.elect();
         next.run();
         source.apply(new Command.Upgrade(StateVersion.LINEAGE));
@@ -177,7 +177,7 @@ class CopiedClusterTest {
 
     @Test
     void existingPackIsNotOverwritten() {
-        Pack pack = source.index.archive().neededPacks().getFirst();
+        Pack pack = source.state.archive().neededPacks().getFirst();
         assertThatThrownBy(() -> leader.packs.put(pack, ByteBuffer.allocate(1))).hasMessageContaining("exists already");
     }
 }

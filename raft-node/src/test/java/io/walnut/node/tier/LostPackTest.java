@@ -28,7 +28,7 @@ class LostPackTest {
     private Pack archive(int entries) {
         sim.append(entries, log);
         leader.archiveAll();
-        return sim.index.archive().neededPacks().getFirst();
+        return sim.state.archive().neededPacks().getFirst();
     }
 
     @ParameterizedTest
@@ -42,7 +42,7 @@ class LostPackTest {
                 .getFirst();
         assertThat(loss.fromOffset() == 0).isEqualTo(missing);
         leader.work.rewriter.acceptLoss(leader.round(), pack, _ -> false);
-        assertThat(sim.index.archive().neededPacks()).contains(pack);
+        assertThat(sim.state.archive().neededPacks()).contains(pack);
 
         leader.work.rewriter.acceptLoss(leader.round(), pack, loss::equals);
         leader.settle();

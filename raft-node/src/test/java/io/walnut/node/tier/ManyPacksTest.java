@@ -33,7 +33,7 @@ class ManyPacksTest {
 
     private final TierSimulation sim = new TierSimulation(CONFIG);
     private final TierSimulation.Leader leader = sim.elect();
-    private final ArchiveIndex archive = sim.index.archive();
+    private final ArchiveIndex archive = sim.state.archive();
     private final long a = sim.create("a");
     private final long b = sim.create("b");
 
@@ -58,10 +58,10 @@ class ManyPacksTest {
         sim.assertReadable();
         PageReader pages = sim.pages(leader.store);
         for (long timeMs = beginMs; timeMs < sim.nowMs; timeMs += 1_693) {
-            assertThat(pages.offsetAt(a, timeMs)).isEqualTo(sim.model.offsetAt(a, timeMs));
+            assertThat(pages.offsetAt(a, timeMs)).isEqualTo(sim.model.batches().offsetAt(a, timeMs));
         }
         for (long from = 0; from < 400; from += 7) {
-            long exact = sim.model.skipToRecordTime(a, from, 400, 980).orElseThrow();
+            long exact = sim.model.batches().skipToRecordTime(a, from, 400, 980).orElseThrow();
             assertThat(pages.skipToRecordTime(a, from, 400, 980).orElseThrow()).isBetween(from, exact);
         }
     }
@@ -133,7 +133,7 @@ class ManyPacksTest {
             slow.append(3, logs);
             own.archiveAll();
 
-            assertThat(slow.index.archive().neededPacks()).hasSize(1);
+            assertThat(slow.state.archive().neededPacks()).hasSize(1);
             assertThat(requests).hasValueLessThan(10);
         }
     }

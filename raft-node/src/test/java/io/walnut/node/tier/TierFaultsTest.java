@@ -128,7 +128,7 @@ class TierFaultsTest {
                 }
                 case TRIM ->
                     sim.apply(new Command.Trim(
-                            "b", 0, sim.index.describe("b").orElseThrow().endOffset() - 1));
+                            "b", 0, sim.state.logs().describe("b").orElseThrow().endOffset() - 1));
             }
         }
 

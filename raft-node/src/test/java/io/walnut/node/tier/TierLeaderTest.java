@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class TierLeaderTest {
     private final TierSimulation sim = new TierSimulation(TierSimulation.SMALL);
     private final TierSimulation.Leader leader = sim.elect();
-    private final ArchiveIndex archive = sim.index.archive();
+    private final ArchiveIndex archive = sim.state.archive();
     private final long a = sim.create("a");
     private final long b = sim.create("b");
 
@@ -56,7 +56,7 @@ class TierLeaderTest {
         sim.append(5, a, b);
         leader.archiveAll();
         assertThat(archive.extents(a).endOffset()).isEqualTo(100);
-        assertThat(sim.index.details("b").orElseThrow().bytes()
+        assertThat(sim.state.logs().details("b").orElseThrow().bytes()
                         - archive.extents(b).bytes())
                 .isBetween(890L, 1_000L);
         sim.assertReadable();
@@ -81,7 +81,7 @@ class TierLeaderTest {
                 large.append(1, log);
                 own.archiveAll();
             }
-            Extents extents = large.index.archive().extents(log);
+            Extents extents = large.state.archive().extents(log);
             assertThat(extents.inHeap()).hasSizeLessThan(9);
             assertThat(own.packs.uploadedBytes.sum()).isLessThan(12 * extents.bytes());
             own.settle();
@@ -157,13 +157,13 @@ class TierLeaderTest {
             sim.nowMs += 5_000;
             sim.configure("a", LogPolicy.Setting.MAX_AGE_MS, sim.nowMs - lastMs + 10L * left);
             sim.configure("b", LogPolicy.Setting.MAX_BYTES, 1 + 60L * left);
-            sim.index.expiry(sim.nowMs, 10).forEach(sim::apply);
-            sim.model.expiry(sim.nowMs, 10).forEach(command -> sim.model.apply(0, command.encode()));
+            sim.state.retention().expiry(sim.nowMs, 10).forEach(sim::apply);
+            sim.model.retention().expiry(sim.nowMs, 10).forEach(command -> sim.model.apply(0, command.encode()));
             leader.run();
             leader.run();
-            assertThat(sim.index.list("", "", 2)).isEqualTo(sim.model.list("", "", 2));
+            assertThat(sim.state.logs().list("", "", 2)).isEqualTo(sim.model.logs().list("", "", 2));
         }
-        assertThat(sim.index.describe(b).orElseThrow().startOffset()).isEqualTo(298);
+        assertThat(sim.state.logs().describe(b).orElseThrow().startOffset()).isEqualTo(298);
         sim.assertReadable();
     }
 
@@ -231,12 +231,12 @@ class TierLeaderTest {
         }
         sim.append(2, b);
         mistaken.archiveAll();
-        assertThat(sim.index.archive().extents(b).endOffset()).isZero();
+        assertThat(sim.state.archive().extents(b).endOffset()).isZero();
         assertThat(mistaken.problems.isUnavailable()).isTrue();
 
         sim.objects.putAll(earlier);
         sim.elect().archiveAll();
-        assertThat(sim.index.archive().extents(b).endOffset()).isEqualTo(4);
+        assertThat(sim.state.archive().extents(b).endOffset()).isEqualTo(4);
         sim.assertReadable();
     }
 
@@ -305,10 +305,10 @@ class TierLeaderTest {
     void aSearchForTheHighestRecordTimeOfAnExtentStopsThere() {
         sim.append(5, a);
         leader.archiveAll();
-        long highestMs = sim.index.highestRecordTime(a, 10).orElseThrow();
+        long highestMs = sim.state.batches().highestRecordTime(a, 10).orElseThrow();
 
-        assertThat(sim.index.skipToRecordTime(a, 0, 10, highestMs)).contains(0L);
-        assertThat(sim.index.skipToRecordTime(a, 0, 10, highestMs + 1)).contains(10L);
+        assertThat(sim.state.batches().skipToRecordTime(a, 0, 10, highestMs)).contains(0L);
+        assertThat(sim.state.batches().skipToRecordTime(a, 0, 10, highestMs + 1)).contains(10L);
     }
 
     @Test

@@ -49,7 +49,7 @@ final class TierSimulation implements AutoCloseable {
     final Map<String, Instant> lineage;
     final NavigableMap<Long, ByteBuffer> wal = new ConcurrentSkipListMap<>();
     final Set<Long> lostLsns = new HashSet<>();
-    final LogStateMachine index = new LogStateMachine();
+    final LogStateMachine state = new LogStateMachine();
     final LogStateMachine model = new LogStateMachine();
     long nowMs = 1_000_000;
     boolean shortOfSpace;
@@ -114,8 +114,8 @@ final class TierSimulation implements AutoCloseable {
         if (!(command instanceof Command.Archive || command instanceof Command.Retain)) {
             Result _ = model.apply(lsn, command.encode());
         }
-        Result result = index.apply(lsn, command.encode());
-        wal.headMap(index.neededLsn()).clear();
+        Result result = state.apply(lsn, command.encode());
+        wal.headMap(state.batches().neededLsn()).clear();
         return result;
     }
 
@@ -181,7 +181,7 @@ final class TierSimulation implements AutoCloseable {
     }
 
     PageReader pages(ArchiveReader reader) {
-        return new PageReader(() -> index, this::readCommand, reader);
+        return new PageReader(() -> state, this::readCommand, reader);
     }
 
     PageReader modelPages() {
@@ -190,7 +190,7 @@ final class TierSimulation implements AutoCloseable {
 
     /** The filter leaves out the trimmed records of the first batch, which a pack may lack. */
     static List<RecordPage.Run> readAll(PageReader pages, long logId) throws IOException {
-        LogInfo log = pages.index().describe(logId).orElseThrow();
+        LogInfo log = pages.state().logs().describe(logId).orElseThrow();
         List<RecordPage.Run> runs = new ArrayList<>();
         for (long next = log.startOffset(); next < log.endOffset(); ) {
             RecordPage page = pages.read(
@@ -212,7 +212,7 @@ final class TierSimulation implements AutoCloseable {
     void assertReadable() throws IOException {
         try (var reader = new ArchiveReader(new SteppedStore(objects), Environment.system())) {
             for (long logId :
-                    model.list("", "", 1_000).stream().map(LogInfo::id).toList()) {
+                    model.logs().list("", "", 1_000).stream().map(LogInfo::id).toList()) {
                 assertThat(readAll(pages(reader), logId)).isEqualTo(readAll(modelPages(), logId));
             }
         }
@@ -221,11 +221,11 @@ final class TierSimulation implements AutoCloseable {
     /** Everything is archived, and the store has nothing but live bytes. */
     void assertSettled() throws IOException {
         assertReadable();
-        index.eachBatch(0, Long.MAX_VALUE, (log, _) -> assertThat(log.name()).isEqualTo(LogName.ARCHIVE_PAGES));
-        assertThat(index.archive().packsWithDeadBytes()).isEmpty();
+        state.batches().eachBatch(0, Long.MAX_VALUE, (log, _) -> assertThat(log.name()).isEqualTo(LogName.ARCHIVE_PAGES));
+        assertThat(state.archive().packsWithDeadBytes()).isEmpty();
         assertThat(objects.keySet())
                 .containsExactlyElementsOf(
-                        index.archive().neededPacks().stream().map(Pack::name).toList());
+                        state.archive().neededPacks().stream().map(Pack::name).toList());
     }
 
     Leader elect() {
@@ -278,8 +278,8 @@ final class TierSimulation implements AutoCloseable {
         }
 
         @Override
-        public LogStateMachine index() {
-            return index;
+        public LogStateMachine state() {
+            return state;
         }
 
         @Override

@@ -2,7 +2,7 @@ package io.walnut.wal.logs;
 
 /**
  * The retention settings of a log. 0 means no limit. The index does not enforce them by itself: the owner of the clock
- * periodically calls {@code LogStateMachine.due} and applies the commands that it returns.
+ * periodically calls {@code Retention.due} and applies the commands that it returns.
  *
  * @param maxAgeMs age in milliseconds above which batches are trimmed
  * @param maxRecords number of records above which the oldest ones are trimmed

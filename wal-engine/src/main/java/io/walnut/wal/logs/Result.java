@@ -8,6 +8,11 @@ import org.jspecify.annotations.Nullable;
 
 /** The result of a command. It is the same on every replica. */
 public sealed interface Result {
+    /** Returns the result of a command that was applied and has nothing to report. */
+    static Result applied() {
+        return new Appends(List.of());
+    }
+
     /** The command succeeded; contains the log after the change, or before it was deleted. */
     record Done(LogInfo log) implements Result {}
 

@@ -17,11 +17,11 @@ final class AppendCommands {
     private AppendCommands() {}
 
     /** Creates the command for some batches. */
-    static LogStore.Stamped command(LogStateMachine index, List<LogAppend> batches) throws RefusedException {
+    static LogStore.Stamped command(LogStateMachine state, List<LogAppend> batches) throws RefusedException {
         LogAppend.checkTogether(batches);
         var items = new ArrayList<AppendItem>(batches.size());
         for (LogAppend batch : batches) {
-            LogInfo log = index.describe(batch.log()).orElseThrow(() -> RefusedException.noLog(batch.log()));
+            LogInfo log = state.logs().describe(batch.log()).orElseThrow(() -> RefusedException.noLog(batch.log()));
             CRC32C crc = new CRC32C();
             crc.update(batch.bytes().duplicate());
             items.add(new AppendItem(

@@ -63,7 +63,7 @@ final class ImageFiles {
     }
 
     /** The index after all commands below {@code nextLsn}. */
-    record Loaded(long nextLsn, LogStateMachine index) {}
+    record Loaded(long nextLsn, LogStateMachine state) {}
 
     /** Reads the newest good image. Damaged ones are logged, and are deleted only when another image is written. */
     Optional<Loaded> newest() throws WalException {

@@ -23,16 +23,16 @@ public final class LogReader {
     private static final int LOOK_AHEAD = 64;
 
     private final LogStore store;
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final BatchReader batches;
     private final String log;
     private final long logId;
     private final Deque<BatchLocation> located = new ArrayDeque<>();
     private long nextOffset;
 
-    LogReader(LogStore store, LogStateMachine index, BatchReader.Source source, LogInfo log, long fromOffset) {
+    LogReader(LogStore store, LogStateMachine state, BatchReader.Source source, LogInfo log, long fromOffset) {
         this.store = store;
-        this.index = index;
+        this.state = state;
         this.batches = new BatchReader(source, log.id());
         this.log = log.name();
         this.logId = log.id();
@@ -58,7 +58,7 @@ public final class LogReader {
         }
         if (located.isEmpty()) {
             try {
-                located.addAll(index.locate(logId, nextOffset, LOOK_AHEAD));
+                located.addAll(state.batches().locate(logId, nextOffset, LOOK_AHEAD));
             } catch (UncheckedIOException e) {
                 throw e.getCause();
             }
@@ -96,7 +96,7 @@ public final class LogReader {
     }
 
     private LogInfo info() throws RefusedException {
-        Optional<LogInfo> info = index.describe(log).filter(found -> found.id() == logId);
+        Optional<LogInfo> info = state.logs().describe(log).filter(found -> found.id() == logId);
         return info.orElseThrow(() -> RefusedException.noLog(log));
     }
 }

@@ -51,7 +51,7 @@ public final class LogStore implements AutoCloseable {
 
     private final Wal wal;
     private final LogStoreOptions options;
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final StoreApplier applier;
     private final boolean syncsEach;
     private final StoreRetention upkeep;
@@ -63,16 +63,16 @@ public final class LogStore implements AutoCloseable {
             Wal wal,
             ImageFiles images,
             LogStoreOptions options,
-            LogStateMachine index,
+            LogStateMachine state,
             StoreIndexMaintenance indexFiles,
             long nextLsn,
             long imageLsn) {
         this.wal = wal;
         this.options = options;
-        this.index = index;
-        this.applier = new StoreApplier(index, nextLsn);
+        this.state = state;
+        this.applier = new StoreApplier(state, nextLsn);
         this.syncsEach = options.wal().durability() instanceof Durability.Sync;
-        this.upkeep = new StoreRetention(this, wal, images, index, indexFiles, applier, options, imageLsn);
+        this.upkeep = new StoreRetention(this, wal, images, state, indexFiles, applier, options, imageLsn);
     }
 
     /** Opens or creates the store in a directory of the file system. */
@@ -126,12 +126,12 @@ public final class LogStore implements AutoCloseable {
 
     /** Returns the log of that name, if it exists. */
     public Optional<LogInfo> describe(String log) {
-        return index.describe(log);
+        return state.logs().describe(log);
     }
 
     /** Returns the same as {@link #describe}, with the settings, size, cursors and writer epoch of the log. */
     public Optional<LogDetails> details(String log) {
-        return index.details(log);
+        return state.logs().details(log);
     }
 
     /**
@@ -139,7 +139,7 @@ public final class LogStore implements AutoCloseable {
      * {@code after}.
      */
     public List<LogInfo> list(String prefix, String after, int limit) {
-        return index.list(prefix, after, limit);
+        return state.logs().list(prefix, after, limit);
     }
 
     /** Replaces the settings of a log. They take effect at the next {@link #upkeep}. */
@@ -202,7 +202,7 @@ public final class LogStore implements AutoCloseable {
      *     again
      */
     public List<Appended> append(List<LogAppend> batches) throws WalException, RefusedException {
-        return AppendCommands.appended(batches, submit(AppendCommands.command(index, batches)), syncsEach);
+        return AppendCommands.appended(batches, submit(AppendCommands.command(state, batches)), syncsEach);
     }
 
     /**
@@ -220,7 +220,7 @@ public final class LogStore implements AutoCloseable {
     public CompletableFuture<List<Appended>> appendAsync(List<LogAppend> batches) {
         Submitted submitted;
         try {
-            submitted = enqueue(AppendCommands.command(index, batches));
+            submitted = enqueue(AppendCommands.command(state, batches));
             if (!syncsEach) {
                 // This is short, because it does not wait for a sync. Without a sync, no listener would apply the
                 // command.
@@ -259,7 +259,7 @@ public final class LogStore implements AutoCloseable {
                     info.endOffset(),
                     0));
         }
-        return new LogReader(this, index, lsn -> wal.read(lsn).payload(), info, fromOffset);
+        return new LogReader(this, state, lsn -> wal.read(lsn).payload(), info, fromOffset);
     }
 
     /**
@@ -267,7 +267,7 @@ public final class LogStore implements AutoCloseable {
      */
     public long offsetAt(String log, long timestampMs) throws RefusedException {
         return describe(log)
-                .flatMap(info -> index.offsetAt(info.id(), timestampMs))
+                .flatMap(info -> state.batches().offsetAt(info.id(), timestampMs))
                 .orElseThrow(() -> RefusedException.noLog(log));
     }
 
@@ -280,7 +280,7 @@ public final class LogStore implements AutoCloseable {
         boolean _ = applier.await(
                 logId,
                 () -> {
-                    Optional<LogInfo> info = index.describe(log).filter(found -> found.id() == logId);
+                    Optional<LogInfo> info = state.logs().describe(log).filter(found -> found.id() == logId);
                     more[0] = info.isEmpty() || info.get().endOffset() > offset;
                     return more[0] || closed || info.orElseThrow().sealed();
                 },
@@ -357,7 +357,7 @@ public final class LogStore implements AutoCloseable {
         Submitted submitted;
         order.lock(); // so that nothing is appended between the check and the seal
         try {
-            if (applier.isAppendingTo(seal.logId()) || !index.isDueToBeSealed(seal.logId(), nowMs())) {
+            if (applier.isAppendingTo(seal.logId()) || !state.retention().isDueToBeSealed(seal.logId(), nowMs())) {
                 return;
             }
             submitted = enqueue(_ -> seal);

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * results. The thread that learns that commands are durable applies them on behalf of all callers.
  */
 final class StoreApplier implements DurableListener {
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final ReentrantLock applying = new ReentrantLock();
     private final Map<Long, Condition> readers = new HashMap<>(); // by the id of their log; guarded by applying
     private final Queue<Pending> pending = new ConcurrentLinkedQueue<>(); // in the order of their LSNs
@@ -40,10 +40,10 @@ final class StoreApplier implements DurableListener {
 
     private record Done(CompletableFuture<Result> future, Result result) {}
 
-    StoreApplier(LogStateMachine index, long nextLsn) {
-        this.index = index;
+    StoreApplier(LogStateMachine state, long nextLsn) {
+        this.state = state;
         this.appliedLsn = nextLsn;
-        index.addListener(new LogStateMachine.Listener() {
+        state.addListener(new LogStateMachine.Listener() {
             @Override
             public void changed(long logId) { // called within applyBelow, which holds the lock
                 Condition waiting = readers.get(logId);
@@ -81,7 +81,7 @@ final class StoreApplier implements DurableListener {
                 if (done.isEmpty()) {
                     done = new ArrayList<>();
                 }
-                done.add(new Done(next.result, index.apply(next.lsn, next.command)));
+                done.add(new Done(next.result, state.apply(next.lsn, next.command)));
                 pending.remove();
                 appliedLsn = next.lsn + 1;
             }
@@ -154,7 +154,7 @@ final class StoreApplier implements DurableListener {
     Captured capture() throws WalException {
         applying.lock();
         try {
-            return new Captured(checkedLsn(), index.capture());
+            return new Captured(checkedLsn(), state.capture());
         } finally {
             applying.unlock();
         }

@@ -24,11 +24,11 @@ public final class StoreIndexCheck {
             if (image.isEmpty()) {
                 return 0;
             }
-            Optional<String> damage = IndexMaintenance.findDamage(image.get().index(), storage);
+            Optional<String> damage = IndexMaintenance.findDamage(image.get().state(), storage);
             if (damage.isPresent()) {
                 throw new WalCorruptException(damage.get());
             }
-            return image.get().index().fileCount();
+            return image.get().state().batches().fileCount();
         }
     }
 }

@@ -40,12 +40,12 @@ final class StoreIndexMaintenance implements Closeable {
     private volatile boolean failed; // then only the next round tries again
     private volatile @Nullable Executor executor;
 
-    StoreIndexMaintenance(LogStateMachine index, Storage storage, ImageFiles images, LogStoreOptions options)
+    StoreIndexMaintenance(LogStateMachine state, Storage storage, ImageFiles images, LogStoreOptions options)
             throws IOException {
         this.images = images;
         this.verifiedMs = options.clock().millis();
         Set<String> named = images.indexFiles();
-        this.maintenance = new IndexMaintenance(index, storage, null, options.heapBatches(), this::wake);
+        this.maintenance = new IndexMaintenance(state, storage, null, options.heapBatches(), this::wake);
         maintenance.keep(named);
     }
 

@@ -34,11 +34,11 @@ final class StoreOpening {
             if (imageLsn < wal.startLsn() || imageLsn > wal.endLsn()) {
                 throw new IndexLostException(explainLoss(wal, images, image, storage.describe()));
             }
-            LogStateMachine index = image.map(ImageFiles.Loaded::index).orElseGet(LogStateMachine::new);
-            StoreIndexMaintenance indexFiles = new StoreIndexMaintenance(index, storage, images, options);
+            LogStateMachine state = image.map(ImageFiles.Loaded::state).orElseGet(LogStateMachine::new);
+            StoreIndexMaintenance indexFiles = new StoreIndexMaintenance(state, storage, images, options);
             try {
-                replay(wal, index, indexFiles, imageLsn, storage.describe());
-                LogStore store = new LogStore(wal, images, options, index, indexFiles, wal.endLsn(), imageLsn);
+                replay(wal, state, indexFiles, imageLsn, storage.describe());
+                LogStore store = new LogStore(wal, images, options, state, indexFiles, wal.endLsn(), imageLsn);
                 store.start();
                 return store;
             } catch (IOException | RuntimeException | Error e) {
@@ -83,7 +83,7 @@ final class StoreOpening {
     }
 
     private static void replay(
-            Wal wal, LogStateMachine index, StoreIndexMaintenance indexFiles, long fromLsn, String where)
+            Wal wal, LogStateMachine state, StoreIndexMaintenance indexFiles, long fromLsn, String where)
             throws IOException {
         long start = System.nanoTime();
         try (Cursor cursor = wal.cursor(fromLsn)) {
@@ -93,7 +93,7 @@ final class StoreOpening {
                             + cursor.lsn() + " has the tag " + cursor.tag() + ", expected " + LogStore.COMMAND
                             + "; nothing was changed. Open it as a Wal, or use another directory");
                 }
-                Result _ = index.apply(cursor.lsn(), cursor.record().payload());
+                Result _ = state.apply(cursor.lsn(), cursor.record().payload());
                 if ((cursor.lsn() + 1) % MAINTAIN_EVERY == 0) {
                     while (indexFiles.tryStep()) {}
                 }
@@ -105,7 +105,7 @@ final class StoreOpening {
                 "replayed fromLsn={} toLsn={} logs={} ms={}",
                 fromLsn,
                 wal.endLsn(),
-                index.size(),
+                state.logs().size(),
                 TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start));
     }
 }

@@ -34,7 +34,7 @@ final class StoreRetention {
     private final LogStore store;
     private final Wal wal;
     private final ImageFiles images;
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final StoreIndexMaintenance indexFiles;
     private final StoreApplier applier;
     private final LogStoreOptions options;
@@ -47,7 +47,7 @@ final class StoreRetention {
             LogStore store,
             Wal wal,
             ImageFiles images,
-            LogStateMachine index,
+            LogStateMachine state,
             StoreIndexMaintenance indexFiles,
             StoreApplier applier,
             LogStoreOptions options,
@@ -55,7 +55,7 @@ final class StoreRetention {
         this.store = store;
         this.wal = wal;
         this.images = images;
-        this.index = index;
+        this.state = state;
         this.indexFiles = indexFiles;
         this.applier = applier;
         this.options = options;
@@ -92,14 +92,14 @@ final class StoreRetention {
         try {
             long nowMs = store.nowMs();
             correctTime(nowMs);
-            for (Command command : index.due(nowMs)) {
+            for (Command command : state.retention().due(nowMs)) {
                 if (command instanceof Command.Seal seal) {
                     store.sealIfIdle(seal);
                 } else {
                     Result _ = store.submit(_ -> command);
                 }
             }
-            if (IndexMaintenance.needsUpgrade(index, options.heapBatches())) {
+            if (IndexMaintenance.needsUpgrade(state, options.heapBatches())) {
                 Result _ = store.submit(_ -> new Command.Upgrade(StateVersion.INDEX_FILES));
             }
             try {
@@ -117,8 +117,8 @@ final class StoreRetention {
         if (options.producerIdleTime().isZero() || !idleProducers.isDue(nowMs)) {
             return;
         }
-        IdleProducers.Found found = idleProducers.search(index, nowMs);
-        if (index.version() < IdleProducers.STATE_VERSION) {
+        IdleProducers.Found found = idleProducers.search(state, nowMs);
+        if (state.version() < IdleProducers.STATE_VERSION) {
             if (!found.isNoticeable(Runtime.getRuntime().maxMemory())) {
                 return;
             }
@@ -131,17 +131,17 @@ final class StoreRetention {
 
     private void correctTime(long nowMs) throws IOException {
         // The clock is read again, because appends since nowMs may have moved the time on.
-        if (index.needsRewind(nowMs) && index.needsRewind(store.nowMs())) {
+        if (state.needsRewind(nowMs) && state.needsRewind(store.nowMs())) {
             LOG.warn(
                     "the logs have the time {}, but the clock shows {}; setting their time back",
-                    Instant.ofEpochMilli(index.timeMs()),
+                    Instant.ofEpochMilli(state.timeMs()),
                     Instant.ofEpochMilli(nowMs));
             Command rewind = new Command.Rewind(nowMs);
-            if (index.version() < rewind.stateVersion()) {
+            if (state.version() < rewind.stateVersion()) {
                 Result _ = store.submit(_ -> new Command.Upgrade(rewind.stateVersion()));
             }
             Result _ = store.submit(Command.Rewind::new);
-        } else if (index.needsTick(nowMs)) {
+        } else if (state.needsTick(nowMs)) {
             Result _ = store.submit(_ -> new Command.Expire(nowMs, List.of()));
         }
     }
@@ -195,7 +195,7 @@ final class StoreRetention {
         trim(); // first, because it may make room for the image
         long applied = applier.appliedLsn();
         boolean due = applied - imageLsn >= options.imageEvery() || indexFiles.needsImage();
-        if (!due && wal.bytesBelow(Math.min(index.neededLsn(), applied)) <= images.newestBytes()) {
+        if (!due && wal.bytesBelow(Math.min(state.batches().neededLsn(), applied)) <= images.newestBytes()) {
             return;
         }
         if (applied == imageLsn) { // an image at the same LSN would not be a second one
@@ -206,7 +206,7 @@ final class StoreRetention {
     }
 
     private void trim() throws IOException {
-        long floor = Math.min(index.neededLsn(), images.olderLsn().orElse(wal.startLsn()));
+        long floor = Math.min(state.batches().neededLsn(), images.olderLsn().orElse(wal.startLsn()));
         if (floor > wal.startLsn()) {
             wal.trimBefore(floor);
         }

@@ -70,14 +70,14 @@ class MillionLogsTest {
         long empty = usedBytes();
         var storage = FileChannelStorage.at(directory);
         var images = new ImageFiles(storage);
-        LogStateMachine index = images.newest().orElseThrow().index();
+        LogStateMachine state = images.newest().orElseThrow().state();
         // The image has only the logs that have changed since the last index file.
         try (storage;
-                var _ = new StoreIndexMaintenance(index, storage, images, LogStoreOptions.defaults())) {
+                var _ = new StoreIndexMaintenance(state, storage, images, LogStoreOptions.defaults())) {
             long each = (usedBytes() - empty - names) / LOGS;
             System.out.println(
                     "idle log with " + RECORDS + " records: " + each + " bytes beside the characters of its name");
-            assertThat(index.size()).isEqualTo(LOGS);
+            assertThat(state.logs().size()).isEqualTo(LOGS);
             assertThat(each).isLessThan(200);
         }
     }

@@ -43,8 +43,8 @@ class StoreApplierTest {
             commands.add(create(i));
         }
         for (int round = 0; round < ROUNDS; round++) {
-            LogStateMachine index = new LogStateMachine();
-            StoreApplier applier = new StoreApplier(index, 0);
+            LogStateMachine state = new LogStateMachine();
+            StoreApplier applier = new StoreApplier(state, 0);
             List<CompletableFuture<Result>> results = new ArrayList<>();
             for (ByteBuffer command : commands) {
                 results.add(applier.add(results.size(), command.duplicate()));
@@ -59,7 +59,7 @@ class StoreApplierTest {
             applies.get();
             assertThat(results).allMatch(CompletableFuture::isDone);
             assertThat(results.stream().filter(result -> !result.isCompletedExceptionally()))
-                    .hasSize(index.size());
+                    .hasSize(state.logs().size());
         }
     }
 
@@ -67,8 +67,8 @@ class StoreApplierTest {
     @Test
     void nothingIsAppliedAfterWhatFailed() throws Exception {
         for (int round = 0; round < 50 * ROUNDS; round++) {
-            LogStateMachine index = new LogStateMachine();
-            StoreApplier applier = new StoreApplier(index, 0);
+            LogStateMachine state = new LogStateMachine();
+            StoreApplier applier = new StoreApplier(state, 0);
             CompletableFuture<Result> first = applier.add(0, create(0));
             applier.fail(new IllegalStateException("poisoned"));
             CompletableFuture<CompletableFuture<Result>> second = new CompletableFuture<>();
@@ -79,20 +79,20 @@ class StoreApplierTest {
             adds.get();
             assertThat(first).isCompletedExceptionally();
             assertThat(second.get()).isCompletedExceptionally();
-            assertThat(index.size()).isZero();
+            assertThat(state.logs().size()).isZero();
         }
     }
 
     @Test
     void aCommandWhoseApplicationFailsIsNotSkipped() {
-        LogStateMachine index = new LogStateMachine();
-        StoreApplier applier = new StoreApplier(index, 0);
+        LogStateMachine state = new LogStateMachine();
+        StoreApplier applier = new StoreApplier(state, 0);
         CompletableFuture<Result> broken = applier.add(0, planted());
         CompletableFuture<Result> next = applier.add(1, create(1));
         applier.applyBelow(2);
         assertThat(broken).isCompletedExceptionally();
         assertThat(next).isCompletedExceptionally();
-        assertThat(index.size()).isZero();
+        assertThat(state.logs().size()).isZero();
         assertThatThrownBy(applier::capture).isInstanceOf(WalPoisonedException.class);
     }
 
@@ -118,18 +118,18 @@ class StoreApplierTest {
 
     @Test
     void aWaitingReaderIsWokenByEachChangeOfItsLogAndByNoOther() throws Exception {
-        LogStateMachine index = new LogStateMachine();
-        StoreApplier applier = new StoreApplier(index, 0);
+        LogStateMachine state = new LogStateMachine();
+        StoreApplier applier = new StoreApplier(state, 0);
         apply(applier, create(0));
         apply(applier, create(1));
-        long own = index.describe("log-0").orElseThrow().id();
-        long other = index.describe("log-1").orElseThrow().id();
+        long own = state.logs().describe("log-0").orElseThrow().id();
+        long other = state.logs().describe("log-1").orElseThrow().id();
         Semaphore checks = new Semaphore(0);
         FutureTask<Boolean> reader = new FutureTask<>(() -> applier.await(
                 own,
                 () -> {
                     checks.release();
-                    return index.describe("log-0").isEmpty();
+                    return state.logs().describe("log-0").isEmpty();
                 },
                 Duration.ofMinutes(1)));
         Thread thread = Thread.ofPlatform().daemon().start(reader);

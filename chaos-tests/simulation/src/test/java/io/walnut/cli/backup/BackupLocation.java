@@ -69,7 +69,7 @@ public final class BackupLocation {
 
     /** Gets what {@code restore-log} would copy. */
     public interface FoundLog {
-        void accept(long id, LogStateMachine state, RestoredRecords records);
+        void accept(long id, LogStateMachine restored, RestoredRecords records);
     }
 
     public BackupLocation(Path parent, boolean encrypted, InstantSource clock) throws IOException {
@@ -181,16 +181,16 @@ public final class BackupLocation {
     public void readLog(String name, OptionalLong index, boolean onlyDeleted, Path scratch, FoundLog found)
             throws IOException, InterruptedException {
         Restore restore = index.isEmpty() ? restoreTo() : restoreTo("--to-index", Long.toString(index.getAsLong()));
-        try (BackupState state = restore.stateWith(name, index.isEmpty(), onlyDeleted, scratch)) {
-            LogInfo log = state.logs().describe(name).orElseThrow();
-            found.accept(log.id(), state.logs(), RestoredRecords.read(log, offset -> read(state, log, offset)));
+        try (BackupState restored = restore.stateWith(name, index.isEmpty(), onlyDeleted, scratch)) {
+            LogInfo log = restored.state().logs().describe(name).orElseThrow();
+            found.accept(log.id(), restored.state(), RestoredRecords.read(log, offset -> read(restored, log, offset)));
         }
     }
 
     /** Follows the advice in the error for lost records. */
-    private static RecordPage read(BackupState state, LogInfo log, long offset) throws IOException {
+    private static RecordPage read(BackupState restored, LogInfo log, long offset) throws IOException {
         try {
-            return state.read(log, offset);
+            return restored.read(log, offset);
         } catch (IOException e) {
             Matcher advice = SKIP_TO.matcher(e.getMessage());
             throw advice.find() ? new RestoredRecords.LostRecordsException(Long.parseLong(advice.group(1)), e) : e;

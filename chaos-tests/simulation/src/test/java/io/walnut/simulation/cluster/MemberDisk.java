@@ -53,9 +53,9 @@ public final class MemberDisk {
     }
 
     /** Takes a snapshot, and optionally removes every entry that it does not need. */
-    void takeSnapshot(LogsState state, long index, boolean clean) throws IOException {
+    void takeSnapshot(LogsState replicated, long index, boolean clean) throws IOException {
         Path files = Files.createDirectory(directory.resolve("snapshot-" + ++snapshotCount));
-        try (ReplicatedState.Capture capture = state.capture();
+        try (ReplicatedState.Capture capture = replicated.capture();
                 ByteString.Output image = ByteString.newOutput()) {
             List<String> names = capture.linkFilesInto(files);
             capture.writeTo(image);
@@ -64,15 +64,15 @@ public final class MemberDisk {
                 return;
             }
             entries.headMap(Math.min(capture.neededLsn(), index + 1)).clear();
-            clean(state, index);
+            clean(replicated, index);
         }
     }
 
     /** Removes every dead record that the real cleaner may remove. */
-    private void clean(LogsState state, long index) throws IOException {
-        var live = new LiveBatches(state.index(), List.of(new LsnRange(0, index + 1)), 0);
+    private void clean(LogsState replicated, long index) throws IOException {
+        var live = new LiveBatches(replicated.state(), List.of(new LsnRange(0, index + 1)), 0);
         entries.headMap(index, true).keySet().removeIf(lsn -> live.nextEntry(lsn) != lsn);
-        if (state.version() >= StateVersion.REDUCED_ENTRIES) {
+        if (replicated.version() >= StateVersion.REDUCED_ENTRIES) {
             for (Map.Entry<Long, ByteBuffer> entry : entries.headMap(index).entrySet()) {
                 live.reduce(entry.getKey(), entry.getValue().duplicate(), index).ifPresent(entry::setValue);
             }
@@ -87,11 +87,11 @@ public final class MemberDisk {
     }
 
     /** Returns the last index of the snapshot, or -1 if there is none. */
-    long loadSnapshot(LogsState state) throws IOException {
+    long loadSnapshot(LogsState replicated) throws IOException {
         if (snapshot == null) {
             return -1;
         }
-        state.load(snapshot.image.newInput(), snapshot.files);
+        replicated.load(snapshot.image.newInput(), snapshot.files);
         return snapshot.index;
     }
 }

@@ -39,7 +39,7 @@ final class ScriptedMember implements RaftMember {
     private static final long BARRIER_TIMEOUT_NANOS = Duration.ofSeconds(3).toNanos();
 
     final SimulatedNode node;
-    final LogsState state;
+    final LogsState replicated;
     private final ScriptedGroup group;
     private final LogView view;
     private final ClusterClock clock;
@@ -61,11 +61,11 @@ final class ScriptedMember implements RaftMember {
     ScriptedMember(ScriptedGroup group, SimulatedNode node) throws IOException {
         this.group = group;
         this.node = node;
-        this.state = new LogsState(node.disk.directory, node.config.snapshot().heapBatches());
-        this.view = new LogView(state, _ -> node.disk::read);
+        this.replicated = new LogsState(node.disk.directory, node.config.snapshot().heapBatches());
+        this.view = new LogView(replicated, _ -> node.disk::read);
         this.clock = new ClusterClock(new ClockSource(), node.environment);
-        this.applied = node.disk.loadSnapshot(state);
-        state.onWork(this::maintainSoon);
+        this.applied = node.disk.loadSnapshot(replicated);
+        replicated.onWork(this::maintainSoon);
     }
 
     boolean isConnected() {
@@ -138,9 +138,9 @@ final class ScriptedMember implements RaftMember {
         ScriptedGroup.Committed entry = group.entry(index);
         if (entry.command() != null) {
             node.disk.write(index, entry.command());
-            ByteBuffer result = state.apply(index, entry.command().duplicate());
+            ByteBuffer result = replicated.apply(index, entry.command().duplicate());
             check(result.equals(entry.result()), "replicas agree", () -> disagreement(index, entry, result));
-            node.checkState(state.index());
+            node.checkState(replicated.state());
         }
         applied = index;
         Optional.ofNullable(unanswered.remove(index))
@@ -175,7 +175,7 @@ final class ScriptedMember implements RaftMember {
             group.scheduler.after(10 * group.latencyNanos(), () -> {
                 maintenanceDue = false;
                 try {
-                    if (!stopped && state.maintain(Long.MAX_VALUE)) {
+                    if (!stopped && replicated.maintain(Long.MAX_VALUE)) {
                         maintainSoon();
                     }
                 } catch (IOException e) {
@@ -365,7 +365,7 @@ final class ScriptedMember implements RaftMember {
 
         @Override
         public long stateTimeMs() {
-            return state.index().timeMs();
+            return replicated.state().timeMs();
         }
     }
 }

@@ -139,7 +139,7 @@ public final class SimulatedNode {
                         parts.logs.close();
                     },
                     environment::startVirtual);
-            try (LogsState _ = member.state) {
+            try (LogsState _ = member.replicated) {
                 check(group.scheduler.runUntil(closed::isDone, Duration.ofSeconds(30)), "a node stops", () -> id);
             }
         }
@@ -161,14 +161,14 @@ public final class SimulatedNode {
 
     public void takeSnapshot(boolean clean) throws IOException {
         if (member.applied >= 0) { // as in a real node
-            disk.takeSnapshot(member.state, member.applied, clean);
+            disk.takeSnapshot(member.replicated, member.applied, clean);
             checkSnapshot(disk.snapshot().orElseThrow());
         }
     }
 
     /** Does at once what a node's maintenance does from time to time. */
     public void maintainIndex() throws IOException {
-        while (member.state.maintain(Long.MAX_VALUE)) {}
+        while (member.replicated.maintain(Long.MAX_VALUE)) {}
     }
 
     /** Few snapshots are ever loaded by a node, so each one is loaded here. */
@@ -177,9 +177,9 @@ public final class SimulatedNode {
                 snapshot.image().newInput(),
                 snapshot.files(),
                 group.newDirectory(),
-                StateRules.answers(member.state.index()));
+                StateRules.answers(member.replicated.state()));
         if (member.applied == group.commitIndex()) {
-            StateRules.checkSameAsReplica(member.state.index(), group.model);
+            StateRules.checkSameAsReplica(member.replicated.state(), group.model);
         }
     }
 
@@ -198,7 +198,7 @@ public final class SimulatedNode {
         }
         leader.takeSnapshot();
         disk.install(leader.disk.snapshot().orElseThrow(), leader.disk.entries());
-        member.applied = disk.loadSnapshot(member.state);
+        member.applied = disk.loadSnapshot(member.replicated);
         member.passBarriers();
         member.maintainSoon();
         return true;

@@ -1,5 +1,6 @@
 package io.walnut.simulation.model;
 
+import io.walnut.wal.logs.machine.Batches;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.simulation.BrokenRule;
@@ -406,7 +407,7 @@ public final class Model {
     }
 
     private ModelLog created(String name) {
-        LogInfo info = replica.describe(name).orElseThrow();
+        LogInfo info = replica.logs().describe(name).orElseThrow();
         check(
                 find(name).isEmpty() && !logs.containsKey(info.id()),
                 "a new log has a free name and a new id",
@@ -465,7 +466,7 @@ public final class Model {
         log.live().forEach(record -> record.remove(ModelRecord.Removal.DELETED, index));
         log.deletedIndex = index;
         log.hidden = log.archivedEnd > log.start && version() >= StateVersion.DELETED_LOGS;
-        check(replica.describe(log.name).isEmpty(), "a deleted log is gone", () -> log.name);
+        check(replica.logs().describe(log.name).isEmpty(), "a deleted log is gone", () -> log.name);
     }
 
     void fence(ModelLog log, long epoch) {
@@ -478,7 +479,7 @@ public final class Model {
 
     /** The command is null if it was rejected. */
     private void compare(ModelLog log, Command command) {
-        LogStateMachine.Span span = replica.span(log.id, 0, 0)
+        Batches.Span span = replica.batches().span(log.id, 0, 0)
                 .orElseThrow(() -> new BrokenRule("a log stays until it is deleted", log.name));
         check(span.log().startOffset() >= log.start, "offsets never go back", () -> log.name);
         check(
@@ -490,7 +491,7 @@ public final class Model {
         log.producers.compare();
         long stable = log.stableOffset();
         check(
-                replica.stableOffset(log.id).orElseThrow() == stable,
+                replica.transactions().stableOffset(log.id).orElseThrow() == stable,
                 "readers stop at the oldest open transaction",
                 () -> log.name + " should be stable at " + stable);
         log.live()

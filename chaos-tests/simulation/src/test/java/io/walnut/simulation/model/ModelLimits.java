@@ -54,7 +54,7 @@ public final class ModelLimits {
     }
 
     private long jobs(long logId, String queue, boolean locked) {
-        return new Queues(model.replica)
+        return model.replica.queues()
                 .unfinished(logId, queue).stream()
                         .filter(range -> range.isLocked() == locked)
                         .mapToLong(JobRange::size)
@@ -121,7 +121,7 @@ public final class ModelLimits {
     }
 
     private boolean isForgotten(String transactionalId) {
-        return model.replica.transaction(transactionalId).isEmpty();
+        return model.replica.transactions().find(transactionalId).isEmpty();
     }
 
     /** The eviction may have been planned before other ids were forgotten, so the shares are those of all ids so far. */

@@ -70,7 +70,7 @@ public final class ModelProducers {
     }
 
     void compare() {
-        List<Long> found = model.replica.producers(log.id).stream()
+        List<Long> found = model.replica.producers().of(log.id).stream()
                 .map(info -> info.producer().producerId())
                 .toList();
         check(
@@ -164,7 +164,7 @@ public final class ModelProducers {
                 producer.named = false;
                 producer.begin(producer.epoch + 1);
                 if (mayLackRoom(1)
-                        && model.replica.producer(log.id, open.producerId()).isEmpty()) {
+                        && model.replica.producers().position(log.id, open.producerId()).isEmpty()) {
                     evict(open.producerId());
                 }
                 evict();
@@ -195,7 +195,7 @@ public final class ModelProducers {
     void resolve(Command.ResolveProducer resolve, Result.Opened result) {
         if (result == null
                 && (!log.exists()
-                        || model.replica.producer(log.id, resolve.producerId()).isEmpty())) {
+                        || model.replica.producers().position(log.id, resolve.producerId()).isEmpty())) {
             return;
         }
         Producer producer = use(resolve.producerId(), resolve.epoch());
@@ -252,7 +252,7 @@ public final class ModelProducers {
 
     private void judgeForgotten(Predicate<Long> isIdle) {
         for (long id : List.copyOf(byId.keySet())) {
-            if (model.replica.producer(log.id, id).isEmpty()) {
+            if (model.replica.producers().position(log.id, id).isEmpty()) {
                 check(
                         !byId.get(id).named && isIdle.test(id),
                         "a log forgets only idle producers",

@@ -92,7 +92,7 @@ public final class ModelQueues {
     }
 
     public QueueInfo info(ModelLog log, String name, long nowMs) {
-        return new Queues(model.replica)
+        return model.replica.queues()
                 .info(log.id, name, nowMs)
                 .orElseThrow(() -> new BrokenRule("a queue stays until it is deleted", name));
     }
@@ -529,7 +529,7 @@ public final class ModelQueues {
             ModelLog log = model.log(key.logId);
             List<ModelRecord> unfinished = unfinished(key).toList();
             QueueInfo info = info(log, key.name, model.nowMs);
-            long cursor = model.replica.cursors(log.name).get(key.name).offset();
+            long cursor = model.replica.logs().cursors(log.name).get(key.name).offset();
             check(
                     info.depth() == unfinished.size()
                             && cursor == info.offset()

@@ -191,13 +191,13 @@ public final class ModelTopics {
 
     /** An existing log may have no room for a cursor, or have leased its name. The cursor then no longer belongs to the topic. */
     private void addCursors(Topic topic, ModelLog log) {
-        Set<String> found = model.replica.cursors(log.name).keySet();
+        Set<String> found = model.replica.logs().cursors(log.name).keySet();
         if (log.createdIndex < model.index()) {
             topic.cursors.retainAll(found);
             topic.queues
                     .keySet()
                     .removeIf(queue ->
-                            new Queues(model.replica).settings(log.id, queue).isEmpty());
+                            model.replica.queues().settings(log.id, queue).isEmpty());
         }
         topic.cursors.forEach(cursor -> log.cursors.putIfAbsent(cursor, log.start));
         topic.queues.forEach((queue, settings) -> {
@@ -321,14 +321,14 @@ public final class ModelTopics {
         topics.keySet().removeIf(first -> !first.exists());
         for (ModelLog log : model.logs()) {
             check(
-                    model.replica.writerEpoch(log.id) == log.writerEpoch,
+                    model.replica.logs().writerEpoch(log.id) == log.writerEpoch,
                     "a fenced writer stays out of the topic",
                     () -> log.name + " should have epoch " + log.writerEpoch);
             if (log.createdIndex == model.index()) {
-                Map<Setting, Long> found = model.replica.policy(log.id).values(model.replica.settings(log.id));
+                Map<Setting, Long> found = model.replica.logs().policy(log.id).values(model.replica.logs().settings(log.id));
                 check(
                         found.entrySet().stream().allMatch(each -> each.getValue() == log.setting(each.getKey()))
-                                && model.replica.cursors(log.name).keySet().containsAll(log.cursors.keySet()),
+                                && model.replica.logs().cursors(log.name).keySet().containsAll(log.cursors.keySet()),
                         "a new partition has the settings of its topic",
                         () -> log.name + " has " + found + ", expected " + log.settings + " and " + log.cursors);
             }

@@ -214,7 +214,7 @@ public final class ModelTransactions {
         for (long producerId : expire.producerIds()) {
             Id id = byProducer.get(producerId);
             TransactionInfo now =
-                    id == null ? null : model.replica.transaction(id.name).orElse(null);
+                    id == null ? null : model.replica.transactions().find(id.name).orElse(null);
             if (id != null && (now == null || now.status() != id.status)) {
                 long limitMs = id.status == Status.OPEN ? id.timeoutMs : expire.idleMs();
                 check(
@@ -280,7 +280,7 @@ public final class ModelTransactions {
 
     /** Checks the ids against the state. */
     void compare() {
-        List<TransactionInfo> found = model.replica.transactions();
+        List<TransactionInfo> found = model.replica.transactions().all();
         check(found.size() == byName.size(), "a transactional id is as its commands have left it", found::toString);
         found.forEach(this::compare);
     }

@@ -1,5 +1,6 @@
 package io.walnut.simulation.model;
 
+import io.walnut.wal.logs.machine.Batches;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.raft.state.LogsState;
@@ -41,8 +42,8 @@ public final class StateRules {
             throws IOException {
         try (var loaded = new LogsState(directory, Long.MAX_VALUE)) {
             loaded.load(image, files);
-            checkSame("a snapshot restores the state", loaded.index(), expected);
-            checkInvariants("the snapshot", loaded.index());
+            checkSame("a snapshot restores the state", loaded.state(), expected);
+            checkInvariants("the snapshot", loaded.state());
         }
         DurableFiles.deleteTree(directory);
     }
@@ -61,57 +62,57 @@ public final class StateRules {
     /** Each answer comes after those that decide whether its question is asked. */
     public static List<Answer> answers(LogStateMachine state) {
         List<Answer> answers = new ArrayList<>(List.of(
-                new Answer("ids", state.ids()),
-                new Answer("names", state.list("", "", Integer.MAX_VALUE)),
+                new Answer("ids", state.logs().ids()),
+                new Answer("names", state.logs().list("", "", Integer.MAX_VALUE)),
                 new Answer("version", state.version()),
                 new Answer("time", state.timeMs()),
                 new Answer("deleted logs", state.deletedLogs().size()),
-                new Answer("transactional ids", state.transactions()),
+                new Answer("transactional ids", state.transactions().all()),
                 new Answer("users and ACLs", state.access().startingWith("")),
-                new Answer("writes of keys", state.keyWriteCount()),
-                new Answer("idempotency log", state.idempotencyLog()),
+                new Answer("writes of keys", state.keys().writeCount()),
+                new Answer("idempotency log", state.keys().idempotencyLog()),
                 new Answer("barred pack", state.archive().barred()),
                 new Answer("needed packs", List.copyOf(state.archive().neededPacks())),
                 new Answer("dead bytes", List.copyOf(state.archive().packsWithDeadBytes()))));
-        for (long id : state.ids()) {
-            addLog(state, state.describe(id).orElseThrow(), answers);
+        for (long id : state.logs().ids()) {
+            addLog(state, state.logs().describe(id).orElseThrow(), answers);
         }
         return answers;
     }
 
     private static void addLog(LogStateMachine state, LogInfo log, List<Answer> answers) {
         long id = log.id();
-        LogStateMachine.Span span = state.span(id, 0, Integer.MAX_VALUE).orElseThrow();
+        Batches.Span span = state.batches().span(id, 0, Integer.MAX_VALUE).orElseThrow();
         answers.add(new Answer("batches of " + log.name(), span));
         answers.add(new Answer(
                 "description of " + log.name(),
                 List.of(
-                        state.details(log.name()),
-                        state.policy(id),
-                        state.attributes(id),
+                        state.logs().details(log.name()),
+                        state.logs().policy(id),
+                        state.logs().attributes(id),
                         state.topics().of(log.name()).filter(_ -> state.topics().areStored()),
-                        state.cursors(log.name()),
-                        state.producers(id),
-                        Set.copyOf(state.openTransactions(id)),
+                        state.logs().cursors(log.name()),
+                        state.producers().of(id),
+                        Set.copyOf(state.transactions().openIn(id)),
                         state.archive().extents(id).list())));
-        var queues = new Queues(state);
-        for (String name : state.cursors(log.name()).keySet()) {
+        var queues = state.queues();
+        for (String name : state.logs().cursors(log.name()).keySet()) {
             answers.add(new Answer(
                     "jobs of " + log.name(), List.of(queues.info(id, name, 0), queues.unfinished(id, name))));
         }
         List<BatchLocation> batches = span.batches();
         for (int i = 0; i < batches.size(); i += 1 + batches.size() / SEARCHES) {
             BatchLocation batch = batches.get(i);
-            long recordMs = state.highestRecordTime(id, batch.endOffset()).orElseThrow();
+            long recordMs = state.batches().highestRecordTime(id, batch.endOffset()).orElseThrow();
             answers.add(new Answer(
                     "searches for offset " + batch.baseOffset() + " of " + log.name(),
                     List.of(
                             recordMs,
-                            state.locate(id, batch.endOffset() - 1, 2),
-                            state.offsetAt(id, batch.timestampMs()),
-                            state.offsetAt(id, batch.timestampMs() + 1),
-                            state.skipToRecordTime(id, 0, log.endOffset(), recordMs),
-                            state.skipToRecordTime(id, batch.baseOffset(), log.endOffset(), batch.timestampMs()))));
+                            state.batches().locate(id, batch.endOffset() - 1, 2),
+                            state.batches().offsetAt(id, batch.timestampMs()),
+                            state.batches().offsetAt(id, batch.timestampMs() + 1),
+                            state.batches().skipToRecordTime(id, 0, log.endOffset(), recordMs),
+                            state.batches().skipToRecordTime(id, batch.baseOffset(), log.endOffset(), batch.timestampMs()))));
         }
     }
 }

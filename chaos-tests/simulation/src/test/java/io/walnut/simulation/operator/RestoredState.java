@@ -36,7 +36,7 @@ final class RestoredState {
                 var _ = expected.apply(lsn, command.duplicate());
             }
         }
-        for (TransactionInfo known : expected.transactions()) {
+        for (TransactionInfo known : expected.transactions().all()) {
             transactionalProducers.add(known.producer().producerId());
             if (known.status() == TransactionInfo.Status.OPEN) {
                 var _ = expected.apply(
@@ -48,9 +48,9 @@ final class RestoredState {
     /** For a restore of the whole cluster, and for a takeover. */
     void compareCluster(String rule, LogStateMachine restored) {
         check(
-                restored.transactions().isEmpty(),
+                restored.transactions().all().isEmpty(),
                 "a restore forgets all transactional ids",
-                () -> restored.transactions().stream()
+                () -> restored.transactions().all().stream()
                         .map(TransactionInfo::id)
                         .sorted()
                         .toList()
@@ -71,9 +71,9 @@ final class RestoredState {
     /** Compares what {@code restore-log} keeps, too. */
     void compareLog(String rule, ModelLog log, LogStateMachine restored) {
         check(
-                restored.openTransactions(log.id).isEmpty(),
+                restored.transactions().openIn(log.id).isEmpty(),
                 "a restore aborts the open transactions",
-                () -> log.name + " has " + restored.openTransactions(log.id));
+                () -> log.name + " has " + restored.transactions().openIn(log.id));
         compare(rule, log, contents(restored, log), contents(expected, log));
     }
 
@@ -85,16 +85,16 @@ final class RestoredState {
     }
 
     private static Map<String, Object> contents(LogStateMachine state, ModelLog log) {
-        LogInfo info = state.describe(log.name).orElseThrow();
+        LogInfo info = state.logs().describe(log.name).orElseThrow();
         Map<String, Object> facts = new TreeMap<>(Map.of(
                 "start", info.startOffset(),
                 "end", info.endOffset(),
                 "sealed", info.sealed(),
-                "retention", state.settings(log.id),
-                "settings", state.policy(log.id),
-                "writer epoch", state.writerEpoch(log.id)));
-        var queues = new Queues(state);
-        state.cursors(log.name).forEach((name, cursor) -> {
+                "retention", state.logs().settings(log.id),
+                "settings", state.logs().policy(log.id),
+                "writer epoch", state.logs().writerEpoch(log.id)));
+        var queues = state.queues();
+        state.logs().cursors(log.name).forEach((name, cursor) -> {
             facts.put("cursor " + name, cursor.offset());
             queues.info(log.id, name, 0).ifPresent(queue -> {
                 facts.put("queue " + name, queue);
@@ -106,11 +106,11 @@ final class RestoredState {
 
     private Map<String, Object> identity(LogStateMachine state, ModelLog log) {
         return Map.of(
-                "log", state.describe(log.id),
-                "topic", state.attributes(log.id),
-                "leases", state.cursors(log.name),
+                "log", state.logs().describe(log.id),
+                "topic", state.logs().attributes(log.id),
+                "leases", state.logs().cursors(log.name),
                 "producers",
-                        state.producers(log.id).stream()
+                        state.producers().of(log.id).stream()
                                 .filter(known -> !transactionalProducers.contains(
                                         known.producer().producerId()))
                                 .toList());

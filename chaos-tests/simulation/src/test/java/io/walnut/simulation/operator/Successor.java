@@ -90,12 +90,12 @@ public final class Successor {
      */
     boolean verify(String rule, ObjectStore packs, RestoredRecords.Losses losses) throws IOException {
         boolean whole = true;
-        try (var state = new LogsState(member.groupDirectory(), Long.MAX_VALUE);
+        try (var replicated = new LogsState(member.groupDirectory(), Long.MAX_VALUE);
                 var archive = new ArchiveReader(packs, Environment.system())) {
-            state.load(snapshot.image().newInput(), snapshot.files());
-            var pages = new PageReader(state::index, this::command, archive);
+            replicated.load(snapshot.image().newInput(), snapshot.files());
+            var pages = new PageReader(replicated::state, this::command, archive);
             for (ModelLog log : scene.model.allLogs()) {
-                Optional<LogInfo> found = state.index().describe(log.id);
+                Optional<LogInfo> found = replicated.state().logs().describe(log.id);
                 check(found.isPresent() == log.existsAt(index), rule, () -> "found " + found + " for " + log.name);
                 if (found.isPresent()) {
                     RestoredRecords records =
@@ -105,16 +105,16 @@ public final class Successor {
                     log.mark(origin);
                 }
             }
-            new RestoredState(scene, index).compareCluster(rule, state.index());
+            new RestoredState(scene, index).compareCluster(rule, replicated.state());
         }
         return whole;
     }
 
     /** Returns the packs that the new cluster needs. */
     List<Pack> neededPacks() throws IOException {
-        try (var state = new LogsState(member.groupDirectory(), Long.MAX_VALUE)) {
-            state.load(snapshot.image().newInput(), snapshot.files());
-            return state.index().archive().neededPacks();
+        try (var replicated = new LogsState(member.groupDirectory(), Long.MAX_VALUE)) {
+            replicated.load(snapshot.image().newInput(), snapshot.files());
+            return replicated.state().archive().neededPacks();
         }
     }
 

@@ -85,12 +85,12 @@ public record IndexDamage(Scene scene) implements Activity {
             spare.load(snapshot.image().newInput(), files);
             maintain(spare);
             catchUp(random, spare, snapshot.index());
-            if (spare.index().fileCount() > 0) {
-                damage(random, spare, files, member.logs().pages().index());
+            if (spare.state().batches().fileCount() > 0) {
+                damage(random, spare, files, member.logs().pages().state());
             }
             maintain(spare);
-            StateRules.checkInvariants("the spare member", spare.index());
-            StateRules.checkSameAsReplica(spare.index(), scene.model);
+            StateRules.checkInvariants("the spare member", spare.state());
+            StateRules.checkSameAsReplica(spare.state(), scene.model);
         }
     }
 
@@ -126,7 +126,7 @@ public record IndexDamage(Scene scene) implements Activity {
 
     /** The state changes between the capture and the writing of the snapshot. */
     private void checkSnapshot(LogsState spare, Change change) throws IOException {
-        List<StateRules.Answer> expected = StateRules.answers(spare.index());
+        List<StateRules.Answer> expected = StateRules.answers(spare.state());
         Path files = scene.group.newDirectory();
         var image = new ByteArrayOutputStream();
         try (ReplicatedState.Capture capture = spare.capture()) {
@@ -181,7 +181,7 @@ public record IndexDamage(Scene scene) implements Activity {
 
     private static boolean hasDamage(LogsState spare, Path directory) throws IOException {
         try (Storage storage = FileChannelStorage.existing(directory)) {
-            return IndexMaintenance.findDamage(spare.index(), storage).isPresent();
+            return IndexMaintenance.findDamage(spare.state(), storage).isPresent();
         }
     }
 

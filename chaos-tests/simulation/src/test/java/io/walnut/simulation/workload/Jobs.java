@@ -123,9 +123,9 @@ public final class Jobs implements Activity {
         at.running()
                 .filter(node -> node.member().appliedIndex() == model.index())
                 .ifPresent(node -> {
-                    LogStateMachine state = node.member().logs().pages().index();
-                    long due = new Backlogs(state)
-                            .dueJobs(state.describe(log.id).orElseThrow(), QUEUE, queue, nowMs)
+                    LogStateMachine state = node.member().logs().pages().state();
+                    long due = state.backlogs()
+                            .dueJobs(state.logs().describe(log.id).orElseThrow(), QUEUE, queue, nowMs)
                             .records();
                     long ready = model.queues.ready(log, QUEUE, nowMs).stream()
                             .filter(record -> queue.settings().delayMs() == 0 || !record.isArchived())

@@ -136,7 +136,7 @@ public final class SmallHeap implements Activity {
     private void add(Kind kind, SimulatedClient.Request<?> request) throws Exception {
         hoarder.call(1, reasons(), (node, call) -> {
             long index = node.member().appliedIndex();
-            HeapUsage usage = node.member().logs().pages().index().heapUsage();
+            HeapUsage usage = node.member().logs().pages().state().heapUsage();
             try {
                 request.send(node, call);
             } catch (ServiceException e) {
@@ -228,7 +228,7 @@ public final class SmallHeap implements Activity {
         var demand = new JobOperations.Demand(10, JobOperations.MAX_BYTES, Settlement.DEFAULT_DURATION, 0);
         return neverFull(consumer, (node, call) -> {
             long index = node.member().appliedIndex();
-            boolean due = hasDueJob(node.member().logs().pages().index());
+            boolean due = hasDueJob(node.member().logs().pages().state());
             Optional<Delivery> delivery = node.service().jobs().take(call, BACKLOG, QUEUE, demand);
             check(
                     delivery.isPresent() || !due || node.member().appliedIndex() > index + 1,
@@ -240,8 +240,8 @@ public final class SmallHeap implements Activity {
 
     private boolean hasDueJob(LogStateMachine state) {
         long surelyMs = scene.scheduler.millis() - scene.model.clocks.totalSlack() - 1000;
-        return state.describe(BACKLOG).stream()
-                .flatMap(log -> new Queues(state).unfinished(log.id(), QUEUE).stream())
+        return state.logs().describe(BACKLOG).stream()
+                .flatMap(log -> state.queues().unfinished(log.id(), QUEUE).stream())
                 .anyMatch(range -> !range.isLocked() && range.dueMs() < surelyMs);
     }
 

@@ -44,7 +44,7 @@ final class BackupState implements AutoCloseable {
 
     private final Archive archive;
     private final Path directory;
-    private final LogsState state;
+    private final LogsState replicated;
     private final BackupEntries entries;
     /** The backups that hold the entries, by the last entry that is taken from each. */
     private final NavigableMap<Long, Backup> backups = new TreeMap<>();
@@ -57,14 +57,14 @@ final class BackupState implements AutoCloseable {
         this.archive = archive;
         this.packs = new BackupPacks(archive, List.of());
         this.directory = Files.createDirectories(directory);
-        this.state = new LogsState(directory, HEAP_BATCHES);
+        this.replicated = new LogsState(directory, HEAP_BATCHES);
         this.entries = new BackupEntries(archive, directory);
     }
 
     void load(Backup backup) throws IOException, InterruptedException {
         Path image = archive.fetch(backup.imageAndIndexFiles(), directory.resolve("snapshot"))
                 .getFirst();
-        backups.put(SnapshotImage.load(image, state).index(), backup);
+        backups.put(SnapshotImage.load(image, replicated).index(), backup);
         packs = new BackupPacks(archive, List.of(backup));
     }
 
@@ -94,7 +94,7 @@ final class BackupState implements AutoCloseable {
             case Command.Delete(String name, long id) ->
                 name.equals(log.name()) && (id == Command.ANY_LOG || id == log.id());
             case Command.DeleteSeries(LogSeries series) ->
-                series.isCurrent(logs())
+                series.isCurrent(state().logs())
                         && (series.count() == 0
                                 ? series.name().equals(log.name())
                                 : IntStream.range(0, series.count())
@@ -110,23 +110,23 @@ final class BackupState implements AutoCloseable {
     private void apply(Backup later, Optional<ByteBuffer> command) throws IOException {
         long lsn = index() + 1;
         if (command.isPresent()) {
-            ByteBuffer _ = state.apply(
+            ByteBuffer _ = replicated.apply(
                     lsn, packs.substitute(command).map(Command::encode).orElse(command.get()));
         }
         backups.values().removeIf(backup -> backup.id().equals(later.id()));
         backups.put(lsn, later);
         if (lsn % MAINTAIN_EVERY == 0) {
-            while (state.maintain(Long.MAX_VALUE)) {}
+            while (replicated.maintain(Long.MAX_VALUE)) {}
         }
     }
 
     /** Aborts the open transactions, as a restore of the whole cluster does. Reads may begin afterwards. */
     void finish() {
         long lsn = index();
-        for (TransactionInfo known : logs().transactions()) {
+        for (TransactionInfo known : state().transactions().all()) {
             if (known.status() == TransactionInfo.Status.OPEN) {
                 ByteBuffer _ =
-                        state.apply(++lsn, new Command.EndTransaction(0, known.id(), known.producer(), false).encode());
+                        replicated.apply(++lsn, new Command.EndTransaction(0, known.id(), known.producer(), false).encode());
             }
         }
         archived = new ArchiveReader(packs, CACHE_BYTES, READ_TIMEOUT, Environment.system());
@@ -142,14 +142,14 @@ final class BackupState implements AutoCloseable {
         return backups.lastEntry().getValue();
     }
 
-    LogStateMachine logs() {
-        return state.index();
+    LogStateMachine state() {
+        return replicated.state();
     }
 
     /** Reads a page at an offset below the end of the log. */
     RecordPage read(LogInfo log, long offset) throws IOException {
         try {
-            return new PageReader(this::logs, this::command, Objects.requireNonNull(archived))
+            return new PageReader(this::state, this::command, Objects.requireNonNull(archived))
                     .read(log.id(), new PageReader.Query(offset, log.endOffset(), PAGE_RECORDS, PAGE_BYTES, null))
                     .filter(page -> page.nextOffset() > offset)
                     .orElseThrow(() -> new DamagedBackupException("the index has no batch there"));
@@ -189,7 +189,7 @@ final class BackupState implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        try (state;
+        try (replicated;
                 entries) {
             if (archived != null) {
                 archived.close();

@@ -47,8 +47,8 @@ final class LogRestore {
 
     LogRestore(BackupState backup, String log, Walnut walnut, String newName, PrintWriter err) {
         this.backup = backup;
-        this.source = backup.logs().details(log).orElseThrow();
-        this.policy = backup.logs().policy(source.info().id());
+        this.source = backup.state().logs().details(log).orElseThrow();
+        this.policy = backup.state().logs().policy(source.info().id());
         this.walnut = walnut;
         this.name = newName;
         this.err = err;
@@ -78,7 +78,7 @@ final class LogRestore {
             offset = page.nextOffset();
         }
         source.cursors()
-                .forEach((cursor, position) -> new Queues(backup.logs())
+                .forEach((cursor, position) -> backup.state().queues()
                         .info(log.id(), cursor, 0)
                         .ifPresentOrElse(
                                 queue -> restoreQueue(target, cursor, queue),
@@ -105,7 +105,7 @@ final class LogRestore {
         target.addJobs(
                 queue,
                 info.nextOffset(),
-                new Queues(backup.logs()).unfinished(source.info().id(), queue));
+                backup.state().queues().unfinished(source.info().id(), queue));
     }
 
     private RemoteImport reserve() throws IOException {

@@ -102,20 +102,20 @@ public final class Restore implements AutoCloseable {
                 search ? ids.reversed().stream().map(BackupId::index).distinct().toList() : List.of(index(scratch));
         for (long index : points) {
             int before = countUpTo(index);
-            BackupState state = new BackupState(archive, scratch.resolve("state"));
+            BackupState restored = new BackupState(archive, scratch.resolve("state"));
             try {
                 if (before > 0) {
-                    state.load(archive.read(ids.get(before - 1)));
+                    restored.load(archive.read(ids.get(before - 1)));
                 }
-                if (state.index() < index) {
-                    state.replay(read(before), index);
+                if (restored.index() < index) {
+                    restored.replay(read(before), index);
                 }
-                Optional<LogInfo> found = state.logs().describe(log).filter(_ -> !onlyDeleted);
-                if (state.logs().deletedLogs().has(log)) {
+                Optional<LogInfo> found = restored.state().logs().describe(log).filter(_ -> !onlyDeleted);
+                if (restored.state().deletedLogs().has(log)) {
                     if (found.isEmpty()) {
-                        state.finish();
-                        state.logs().deletedLogs().reveal(log);
-                        return state;
+                        restored.finish();
+                        restored.state().deletedLogs().reveal(log);
+                        return restored;
                     }
                     // Producers often create a deleted log again, and the new one is rarely what the user wants back.
                     if (search) {
@@ -125,20 +125,20 @@ public final class Restore implements AutoCloseable {
                     }
                 }
                 if (found.isPresent()) {
-                    if (search && before < ids.size() && !state.replayUntilDeleted(read(before), found.get())) {
-                        throw new IOException("log '" + log + "' was deleted later than index " + state.index()
+                    if (search && before < ids.size() && !restored.replayUntilDeleted(read(before), found.get())) {
+                        throw new IOException("log '" + log + "' was deleted later than index " + restored.index()
                                 + ", but no backup has the entries in between, so its last records may be missing. Nothing was restored; to restore the log up to offset "
-                                + state.logs().describe(log).orElseThrow().endOffset() + ", add --to-index "
-                                + state.index());
+                                + restored.state().logs().describe(log).orElseThrow().endOffset() + ", add --to-index "
+                                + restored.index());
                     }
-                    state.finish();
-                    return state;
+                    restored.finish();
+                    return restored;
                 }
             } catch (IOException | InterruptedException | RuntimeException e) {
-                state.close();
+                restored.close();
                 throw e;
             }
-            state.close();
+            restored.close();
         }
         String wanted = (onlyDeleted ? "deleted archived log '" : "log '") + log;
         throw new IOException(

@@ -76,15 +76,15 @@ final class RestoreLogCommand implements Callable<Integer> {
         Path scratch = Files.createTempDirectory("walnut-backup-");
         try (Restore restore = point.open();
                 Walnut walnut = client.connect(parent.terminal);
-                BackupState state = restore.stateWith(log, !point.isGiven(), deleted, scratch)) {
-            LogInfo source = state.logs().describe(log).orElseThrow();
-            err.println(Printable.of("walnut: restoring '" + log + "' as it was at index " + state.index()));
+                BackupState restored = restore.stateWith(log, !point.isGiven(), deleted, scratch)) {
+            LogInfo source = restored.state().logs().describe(log).orElseThrow();
+            err.println(Printable.of("walnut: restoring '" + log + "' as it was at index " + restored.index()));
             err.flush();
-            long records = new LogRestore(state, log, walnut, name, err).run(skipTo);
+            long records = new LogRestore(restored, log, walnut, name, err).run(skipTo);
             Map<String, @Nullable Object> row = new LinkedHashMap<>();
             row.put("log", name);
-            row.put("backup", state.backup().id());
-            row.put("index", state.index());
+            row.put("backup", restored.backup().id());
+            row.put("index", restored.index());
             row.put("start_offset", source.startOffset());
             row.put("end_offset", source.endOffset());
             row.put("copied_records", records);

@@ -85,8 +85,8 @@ class RestoreTest {
                 directory);
 
         try (Restore restore = new Restore(archive, archive.ids(), 4, null);
-                BackupState state = restore.stateWith("a", false, false, directory)) {
-            RecordPage page = state.read(state.logs().describe("a").orElseThrow(), 0);
+                BackupState restored = restore.stateWith("a", false, false, directory)) {
+            RecordPage page = restored.read(restored.state().logs().describe("a").orElseThrow(), 0);
             assertThat(page.runs()).extracting(RecordPage.Run::baseOffset).containsExactly(1L);
             assertThat(page.nextOffset()).isEqualTo(3);
         }
@@ -113,8 +113,8 @@ class RestoreTest {
                 directory);
 
         try (Restore restore = new Restore(archive, archive.ids(), 3, null);
-                BackupState state = restore.stateWith("a", false, false, directory)) {
-            assertThat(state.read(state.logs().describe("a").orElseThrow(), 0).runs())
+                BackupState restored = restore.stateWith("a", false, false, directory)) {
+            assertThat(restored.read(restored.state().logs().describe("a").orElseThrow(), 0).runs())
                     .hasSize(1);
 
             RaftOptions options = options(directory);

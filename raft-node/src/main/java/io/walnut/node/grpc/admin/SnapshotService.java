@@ -126,7 +126,7 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
     private ReadPackResponse readPack(PackId id, int position) throws ServiceException {
         ReadPackResponse released =
                 ReadPackResponse.newBuilder().setReleased(true).build();
-        PackUsage usage = group.logs().pages().index().archive().pack(id).orElse(null);
+        PackUsage usage = group.logs().pages().state().archive().pack(id).orElse(null);
         if (usage == null) {
             return released;
         }

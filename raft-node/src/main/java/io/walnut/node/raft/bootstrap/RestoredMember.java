@@ -44,19 +44,19 @@ public final class RestoredMember implements AutoCloseable {
     private final RaftOptions member;
     private final Path group;
     private final Wal wal;
-    private final LogsState state;
+    private final LogsState replicated;
     private String history = "";
 
     public RestoredMember(RaftOptions member) throws IOException {
         this.member = member;
         this.group = member.groupDirectory();
-        this.state = new LogsState(group, member.snapshots().heapBatches());
+        this.replicated = new LogsState(group, member.snapshots().heapBatches());
         this.wal = Wal.open(group.resolve("wal"), member.wal());
     }
 
     /** Begins with the snapshot in a directory. Its files are linked, and their records are not read. */
     public void load(Path snapshot) throws IOException {
-        SnapshotImage image = SnapshotImage.load(snapshot.resolve(SnapshotImage.FILE_NAME), state);
+        SnapshotImage image = SnapshotImage.load(snapshot.resolve(SnapshotImage.FILE_NAME), replicated);
         image.requireCoveredIn(snapshot);
         wal.adoptVerified(image.segments().stream().map(snapshot::resolve).toList(), image.index() + 1);
     }
@@ -67,26 +67,26 @@ public final class RestoredMember implements AutoCloseable {
     }
 
     /** Returns the named logs as of {@link #index}. */
-    LogStateMachine logs() {
-        return state.index();
+    LogStateMachine state() {
+        return replicated.state();
     }
 
     /** See {@link OfflineRepair#repairIndex}. */
     List<String> repairIndex() throws IOException {
-        return OfflineRepair.repairIndex(state);
+        return OfflineRepair.repairIndex(replicated);
     }
 
     /** See {@link OfflineRepair#repairEntries}. */
     OptionalLong repairEntries(Wal oldWal, Path oldGroup) throws IOException {
-        return new OfflineRepair(wal, oldWal, oldGroup).repairEntries(state);
+        return new OfflineRepair(wal, oldWal, oldGroup).repairEntries(replicated);
     }
 
     /** Appends and applies the next entry. */
     public void add(WalRecord entry) throws IOException {
         long lsn = wal.enqueue(Batch.of(entry.tag(), entry.payload().duplicate()));
-        EntryBytes.command(entry.payload()).ifPresent(command -> state.apply(lsn, command));
+        EntryBytes.command(entry.payload()).ifPresent(command -> replicated.apply(lsn, command));
         if (lsn % MAINTAIN_EVERY == 0) {
-            while (state.maintain(Long.MAX_VALUE)) {}
+            while (replicated.maintain(Long.MAX_VALUE)) {}
         }
     }
 
@@ -97,7 +97,7 @@ public final class RestoredMember implements AutoCloseable {
 
     /** Returns the packs in which the logs have records. */
     public List<Pack> neededPacks() {
-        return state.index().archive().neededPacks();
+        return replicated.state().archive().neededPacks();
     }
 
     /** Returns the history id of a cluster that has called {@link #adoptPacks}. The id of its group is new and random, so it can serve. */
@@ -107,7 +107,7 @@ public final class RestoredMember implements AutoCloseable {
 
     /** Makes the new cluster read its own copies of the {@link #neededPacks}, which must exist before it starts. */
     public void adoptPacks() throws IOException {
-        if (state.index().archive().packCount() > 0) {
+        if (replicated.state().archive().packCount() > 0) {
             history = historyOf(member.groupId());
             append(new Command.AdoptPacks(history));
         }
@@ -120,7 +120,7 @@ public final class RestoredMember implements AutoCloseable {
         long term = EntryTag.term(wal.tag(index()));
         SnapshotStore snapshots = new SnapshotStore(group);
         snapshots.open();
-        snapshots.take(TermIndex.valueOf(term, index()), wal.read(index()).payload(), state, wal);
+        snapshots.take(TermIndex.valueOf(term, index()), wal.read(index()).payload(), replicated, wal);
         try (RaftStorage storage = StorageImplUtils.newRaftStorage(
                 group.toFile(), SizeInBytes.ZERO, RaftStorage.StartupOption.FORMAT, null)) {
             storage.initialize();
@@ -135,12 +135,12 @@ public final class RestoredMember implements AutoCloseable {
      * prevent that, because the producer may have reached that epoch since the backup. A forgotten id gets a new producer id.
      */
     private void forgetTransactionalIds() throws IOException {
-        for (TransactionInfo known : state.index().transactions()) {
+        for (TransactionInfo known : replicated.state().transactions().all()) {
             if (known.status() == TransactionInfo.Status.OPEN) {
                 append(new Command.EndTransaction(0, known.id(), known.producer(), false));
             }
         }
-        List<Command.ExpireTransactions> commands = state.index().transactions().stream()
+        List<Command.ExpireTransactions> commands = replicated.state().transactions().all().stream()
                 .map(known -> known.producer().producerId())
                 .gather(Gatherers.windowFixed(IDS_PER_COMMAND))
                 .map(ids -> new Command.ExpireTransactions(0, 0, ids))
@@ -163,12 +163,12 @@ public final class RestoredMember implements AutoCloseable {
                         StateMachineLogEntryProto.newBuilder().setLogData(ByteString.copyFrom(command.encode())))
                 .build();
         long lsn = wal.enqueue(Batch.of(EntryTag.of(entry), ByteBuffer.wrap(entry.toByteArray())));
-        ByteBuffer _ = state.apply(lsn, command.encode());
+        ByteBuffer _ = replicated.apply(lsn, command.encode());
     }
 
     @Override
     public void close() throws IOException {
-        try (state) {
+        try (replicated) {
             wal.close();
         }
     }

@@ -153,8 +153,8 @@ public final class Takeover {
             mark = new TakeoverMark(
                     standby.groupId(),
                     member.index(),
-                    member.logs().timeMs(),
-                    member.logs().namedLogs(),
+                    member.state().timeMs(),
+                    member.state().logs().namedLogs(),
                     packs.size(),
                     packs.stream().mapToLong(Pack::bytes).sum(),
                     packs.stream()

@@ -192,7 +192,7 @@ public final class Cleaner {
     public long erase(List<Part> segments) throws IOException {
         List<Part> parts = segments.subList(0, LiveEntries.stepSize(segments));
         Iterator<LiveCount> counts =
-                LiveCount.of(index(), parts.stream().map(Part::lsns).toList()).iterator();
+                LiveCount.of(state(), parts.stream().map(Part::lsns).toList()).iterator();
         Function<Part, Content> known = cleaned.present();
         List<Run> due = new ArrayList<>();
         for (Part part : parts) {
@@ -235,7 +235,7 @@ public final class Cleaner {
     private int copy(List<Run> runs, Copy copy) throws IOException {
         long shrinks = store.log().shrinks();
         var live = new LiveBatches(
-                index(),
+                state(),
                 runs.stream().map(Run::lsns).toList(),
                 runs.stream().mapToLong(Run::batches).sum());
         // The snapshot is taken after the live records were collected, so it needs no others. The index must not be
@@ -263,8 +263,8 @@ public final class Cleaner {
         return done.size();
     }
 
-    private LogStateMachine index() {
-        return ((LogsState) store.state()).index();
+    private LogStateMachine state() {
+        return ((LogsState) store.state()).state();
     }
 
     // ---- keeping every entry

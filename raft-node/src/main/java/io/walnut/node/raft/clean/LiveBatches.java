@@ -72,17 +72,17 @@ public final class LiveBatches {
      * @param ranges applied entries, in order
      * @param batches about how many they have
      */
-    public LiveBatches(LogStateMachine index, List<LsnRange> ranges, long batches) {
+    public LiveBatches(LogStateMachine state, List<LsnRange> ranges, long batches) {
         this.baseLsn = ranges.getFirst().from();
         var found = new OffsetRanges.Builder();
         if (batches <= WINDOW) {
-            counts.addAll(read(index, ranges, found));
+            counts.addAll(read(state, ranges, found));
         } else {
             for (LsnRange range : ranges) {
                 counts.add(new LiveCount());
                 long step = Math.max(1, (range.to() - range.from()) / Math.ceilDiv(batches, WINDOW));
                 for (long from = range.from(); from < range.to(); from += step) {
-                    read(index, List.of(new LsnRange(from, Math.min(from + step, range.to()))), found)
+                    read(state, List.of(new LsnRange(from, Math.min(from + step, range.to()))), found)
                             .forEach(counts.getLast()::add);
                 }
             }
@@ -90,10 +90,10 @@ public final class LiveBatches {
         this.places = found.build();
     }
 
-    private List<LiveCount> read(LogStateMachine index, List<LsnRange> window, OffsetRanges.Builder found) {
+    private List<LiveCount> read(LogStateMachine state, List<LsnRange> window, OffsetRanges.Builder found) {
         LongStream.Builder unsorted = LongStream.builder();
 
-        List<LiveCount> counted = LiveCount.of(index, window, (log, live, batch) -> {
+        List<LiveCount> counted = LiveCount.of(state, window, (log, live, batch) -> {
             long place = place(batch.lsn(), batch.slot());
             unsorted.add(place);
             if (live.count(batch) < batch.count()) {

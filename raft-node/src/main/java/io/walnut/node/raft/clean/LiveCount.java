@@ -1,5 +1,6 @@
 package io.walnut.node.raft.clean;
 
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.gaps.OffsetRanges;
@@ -29,12 +30,12 @@ final class LiveCount {
     long bytesOfWholeBatches;
 
     /** Counts each of these ranges, which must be in order. */
-    static List<LiveCount> of(LogStateMachine index, List<LsnRange> ranges) {
-        return of(index, ranges, (_, _, _) -> {});
+    static List<LiveCount> of(LogStateMachine state, List<LsnRange> ranges) {
+        return of(state, ranges, (_, _, _) -> {});
     }
 
     /** Also passes on the batches. Adjacent ranges share a search, because each search looks at all logs. */
-    static List<LiveCount> of(LogStateMachine index, List<LsnRange> ranges, LogStateMachine.BatchVisitor visitor) {
+    static List<LiveCount> of(LogStateMachine state, List<LsnRange> ranges, Batches.BatchVisitor visitor) {
         NavigableMap<Long, LiveCount> counts = new TreeMap<>();
         var adjacent = new OffsetRanges.Builder();
         for (LsnRange range : ranges) {
@@ -43,7 +44,7 @@ final class LiveCount {
         }
         OffsetRanges searches = adjacent.build();
         for (int i = 0; i < searches.size(); i++) {
-            index.eachLiveBatch(searches.from(i), searches.to(i), (log, live, batch) -> {
+            state.batches().eachLiveBatch(searches.from(i), searches.to(i), (log, live, batch) -> {
                 Objects.requireNonNull(counts.floorEntry(batch.lsn()))
                         .getValue()
                         .add(batch, live.count(batch));

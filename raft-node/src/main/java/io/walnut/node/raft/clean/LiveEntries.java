@@ -66,7 +66,7 @@ public final class LiveEntries {
         long at = index;
         while (at < Math.min(end, floor)) {
             if (at < windowFrom || at >= windowTo) {
-                load(logs.index(), at, Math.min(Math.min(at + WINDOW, floor), Math.max(end, expected.skip(at))));
+                load(logs.state(), at, Math.min(Math.min(at + WINDOW, floor), Math.max(end, expected.skip(at))));
             }
             int bit = window.nextSetBit((int) (at - windowFrom));
             if (bit >= 0) {
@@ -77,10 +77,10 @@ public final class LiveEntries {
         return at;
     }
 
-    private void load(LogStateMachine index, long from, long to) {
+    private void load(LogStateMachine state, long from, long to) {
         windowTo = windowFrom; // the window stays empty if the index cannot be read
         window.clear();
-        index.eachBatch(from, to, (_, batch) -> window.set((int) (batch.lsn() - from)));
+        state.batches().eachBatch(from, to, (_, batch) -> window.set((int) (batch.lsn() - from)));
         windowFrom = from;
         windowTo = to;
     }

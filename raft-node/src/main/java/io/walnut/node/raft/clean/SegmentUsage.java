@@ -150,12 +150,12 @@ final class SegmentUsage implements LogStateMachine.Listener {
                 0, LiveEntries.stepSize(due.stream().map(row -> row.part).toList()));
         if (!step.isEmpty()) {
             step.sort(Comparator.comparingLong(row -> row.part.lsns().from()));
-            measure(step, logs.index());
+            measure(step, logs.state());
         }
         return step.size() < due.size();
     }
 
-    private void measure(List<Row> step, LogStateMachine index) {
+    private void measure(List<Row> step, LogStateMachine state) {
         // Before the index is read, so that no removal is missed, and a damaged file does not hold up the other
         // segments.
         for (Row row : step) {
@@ -163,7 +163,7 @@ final class SegmentUsage implements LogStateMachine.Listener {
             row.outdated = false;
         }
         Iterator<LiveCount> counts = LiveCount.of(
-                        index, step.stream().map(row -> row.part.lsns()).toList())
+                        state, step.stream().map(row -> row.part.lsns()).toList())
                 .iterator();
         Function<Part, Content> known = cleaned.present();
         for (Row row : step) {

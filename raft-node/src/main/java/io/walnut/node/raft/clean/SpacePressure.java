@@ -28,6 +28,6 @@ public record SpacePressure(ReplicatedState state, LongSupplier freeBytes, long 
     private boolean hasLessThan(int segments) {
         return freeBytes.getAsLong() < segments * segmentBytes
                 && state instanceof LogsState logs
-                && logs.index().archive().packCount() > 0;
+                && logs.state().archive().packCount() > 0;
     }
 }

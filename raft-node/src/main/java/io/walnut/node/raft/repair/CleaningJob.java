@@ -161,7 +161,7 @@ final class CleaningJob implements Job {
                     segments,
                     (segments.cleanableBytes() >= store.segmentBytes() ? segments.cleanableBytes() : 0)
                             + (segments.packableBytes() >= leastPadding(cleanAt) ? segments.packableBytes() : 0),
-                    LargestLogs.of(logs.index(), REPORTED_LOGS));
+                    LargestLogs.of(logs.state(), REPORTED_LOGS));
             reportAt =
                     Math.max(reportAt, begin + Math.min(SURVEY_PAUSE_FACTOR * (clock.now() - begin), PACK_ALL_EVERY));
         }

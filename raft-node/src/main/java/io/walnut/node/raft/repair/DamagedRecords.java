@@ -35,12 +35,12 @@ final class DamagedRecords {
     }
 
     /** Returns up to {@code limit} places, sorted by log and offset. */
-    static List<Place> find(LogStateMachine index, OffsetRanges damaged, OffsetRanges lost, int limit) {
+    static List<Place> find(LogStateMachine state, OffsetRanges damaged, OffsetRanges lost, int limit) {
         DamagedRecords result = new DamagedRecords(limit);
         for (long from = damaged.next(0); from < Long.MAX_VALUE; ) {
             OffsetRanges near = damaged.within(from, Math.max(from + NEAR, damaged.skip(from)));
             long to = near.to(near.size() - 1);
-            index.eachBatch(from, to, (log, batch) -> {
+            state.batches().eachBatch(from, to, (log, batch) -> {
                 if (near.skip(batch.lsn()) > batch.lsn()) {
                     result.add(log, batch, lost.skip(batch.lsn()) > batch.lsn());
                 }
@@ -48,7 +48,7 @@ final class DamagedRecords {
             from = damaged.next(to);
         }
         if (!result.pageLsns.isEmpty()) {
-            index.archive().eachInPages(result.pageLsns.keySet(), (log, paged) -> result.addArchived(log, paged, lost));
+            state.archive().eachInPages(result.pageLsns.keySet(), (log, paged) -> result.addArchived(log, paged, lost));
         }
         return List.copyOf(result.places.values());
     }

@@ -105,7 +105,7 @@ final class IndexRepair implements Job {
             throw new IOException(
                     "this node has applied entry " + applied + ", expected at least " + (request.toLsn() - 1));
         }
-        IndexPage page = IndexPage.read(logs.index(), request);
+        IndexPage page = IndexPage.read(logs.state(), request);
         if (!page.advances(request)) {
             throw new IOException("this node cannot read that part of its index either");
         }

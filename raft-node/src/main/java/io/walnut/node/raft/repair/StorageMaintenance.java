@@ -242,7 +242,7 @@ public final class StorageMaintenance {
         if (damaged.size() > 0 && store.state() instanceof LogsState logs) {
             OffsetRanges known = damaged.within(0, applied + 1);
             try {
-                places.addAll(DamagedRecords.find(logs.index(), known, lost, MAX_PLACES));
+                places.addAll(DamagedRecords.find(logs.state(), known, lost, MAX_PLACES));
             } catch (UncheckedIOException e) {
                 for (int i = 0; i < Math.min(known.size(), MAX_PLACES); i++) {
                     places.add(new Place(new LsnRange(known.from(i), known.to(i)), "", 0, 0, false));

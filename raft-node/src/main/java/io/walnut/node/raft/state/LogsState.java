@@ -39,7 +39,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     private final List<LogStateMachine.Listener> listeners = new CopyOnWriteArrayList<>();
 
     /** Incomplete while an image is being loaded. */
-    private volatile CompletableFuture<LogStateMachine> index =
+    private volatile CompletableFuture<LogStateMachine> latest =
             CompletableFuture.completedFuture(observed(new LogStateMachine()));
 
     private final @Nullable Path directory;
@@ -69,18 +69,18 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
 
     /** Returns whether the heap has so many batches that the state should be switched to the version with index files. */
     public boolean needsIndexFiles() {
-        return IndexMaintenance.needsUpgrade(index(), heapBatches);
+        return IndexMaintenance.needsUpgrade(state(), heapBatches);
     }
 
     /** Returns whether the state has switched to a version that only a new snapshot protects from older releases. */
     public boolean wasUpgradedSinceSnapshot() {
-        int version = index().version();
+        int version = state().version();
         return snapshotVersion < version && version == StateVersion.INDEX_FILES;
     }
 
     @Override
     public int version() {
-        CompletableFuture<LogStateMachine> current = index;
+        CompletableFuture<LogStateMachine> current = latest;
         return current.state() == Future.State.SUCCESS ? current.resultNow().version() : snapshotVersion;
     }
 
@@ -98,11 +98,11 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     public boolean maintain(long freeBytes) throws IOException {
         IndexMaintenance current;
         synchronized (this) {
-            CompletableFuture<LogStateMachine> loaded = index;
+            CompletableFuture<LogStateMachine> loaded = latest;
             if (maintenance == null && !closed && directory != null && loaded.state() == Future.State.SUCCESS) {
-                LogStateMachine logs = loaded.resultNow();
-                if (logs.version() >= StateVersion.INDEX_FILES) {
-                    attach(logs, null);
+                LogStateMachine state = loaded.resultNow();
+                if (state.version() >= StateVersion.INDEX_FILES) {
+                    attach(state, null);
                 }
             }
             current = maintenance;
@@ -110,12 +110,12 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
         return current != null && current.step(freeBytes);
     }
 
-    private synchronized void attach(LogStateMachine logs, @Nullable Path snapshot) throws IOException {
+    private synchronized void attach(LogStateMachine state, @Nullable Path snapshot) throws IOException {
         if (directory == null || closed) {
             throw new IOException("the named logs have index files, but no open directory for them");
         }
         maintenance =
-                new IndexMaintenance(logs, FileChannelStorage.at(directory), snapshot, heapBatches, () -> wake.run());
+                new IndexMaintenance(state, FileChannelStorage.at(directory), snapshot, heapBatches, () -> wake.run());
     }
 
     private synchronized void detach() throws IOException {
@@ -140,8 +140,8 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
      *
      * @throws IllegalStateException if loading has failed, which also stops the member
      */
-    public LogStateMachine index() {
-        CompletableFuture<LogStateMachine> current = index;
+    public LogStateMachine state() {
+        CompletableFuture<LogStateMachine> current = latest;
         try {
             return current.isDone()
                     ? current.join()
@@ -162,8 +162,8 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
         listeners.remove(listener);
     }
 
-    private LogStateMachine observed(LogStateMachine logs) {
-        logs.addListener(new LogStateMachine.Listener() {
+    private LogStateMachine observed(LogStateMachine state) {
+        state.addListener(new LogStateMachine.Listener() {
             @Override
             public void changed(long logId) {
                 listeners.forEach(listener -> listener.changed(logId));
@@ -174,7 +174,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
                 listeners.forEach(listener -> listener.removed(lsn, bytes));
             }
         });
-        return logs;
+        return state;
     }
 
     /** Sets when a member without a vote may apply a command that adds or sweeps packs. Until this call, it applies none. */
@@ -190,9 +190,9 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
 
     @Override
     public ByteBuffer apply(long lsn, ByteBuffer command) {
-        LogStateMachine logs = index();
-        ByteBuffer result = logs.apply(lsn, command).encode();
-        checkHeap(logs);
+        LogStateMachine state = state();
+        ByteBuffer result = state.apply(lsn, command).encode();
+        checkHeap(state);
         return result;
     }
 
@@ -201,10 +201,10 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
         shortage = new HeapShortage(heapBytes);
     }
 
-    private void checkHeap(LogStateMachine logs) {
+    private void checkHeap(LogStateMachine state) {
         HeapShortage watched = shortage;
         if (watched != null) {
-            HeapUsage usage = logs.heapUsage();
+            HeapUsage usage = state.heapUsage();
             heap.set(usage.bytes());
             watched.check(usage).ifPresent(LOG::error);
         }
@@ -213,19 +213,19 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     /** Does not block. Until an image is loaded, every entry counts as needed. */
     @Override
     public long neededLsn() {
-        CompletableFuture<LogStateMachine> current = index;
-        return current.state() == Future.State.SUCCESS ? current.resultNow().neededLsn() : 0;
+        CompletableFuture<LogStateMachine> current = latest;
+        return current.state() == Future.State.SUCCESS ? current.resultNow().batches().neededLsn() : 0;
     }
 
     @Override
     public void save(OutputStream out) throws IOException {
-        index().save(out);
+        state().save(out);
     }
 
     @Override
     public Capture capture() {
-        snapshotVersion = index().version();
-        ImageCapture image = index().capture();
+        snapshotVersion = state().version();
+        ImageCapture image = state().capture();
         return new Capture() {
             @Override
             public long neededLsn() {
@@ -270,11 +270,11 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     /** Releases the old index first, because the heap may not have room for two. */
     private void replace(InputStream image, @Nullable Path snapshot) throws IOException {
         var loading = new CompletableFuture<LogStateMachine>();
-        index = loading;
+        latest = loading;
         try {
             detach();
             LogStateMachine loaded = observed(LogStateMachine.load(image));
-            if (loaded.fileCount() > 0) {
+            if (loaded.batches().fileCount() > 0) {
                 attach(loaded, snapshot);
             }
             snapshotVersion = loaded.version();

@@ -205,7 +205,7 @@ public final class ClusterOperations {
                         size.bytes(),
                         size.unneededBytes(),
                         group.health().freeDiskBytes(),
-                        group.logs().pages().index().oldestLog().orElse(""),
+                        group.logs().pages().state().batches().oldestLog().orElse(""),
                         new NodeStatus.SealedSpace(
                                 sealed.liveBytes(),
                                 sealed.deadBytes(),

@@ -62,7 +62,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
         this.queues = new QueueBatcher(this::applyGathered, config.limits().entryBytes(), group.environment());
         this.freeSpace = new FreeSpaceGuard(group::storageFull, config.segmentBytes());
         this.heap =
-                new HeapGuard(group.logs().pages()::index, config, heapBytes, metrics.heapRefused, group.environment());
+                new HeapGuard(group.logs().pages()::state, config, heapBytes, metrics.heapRefused, group.environment());
         this.locks = new LockRenewal(group, this, replica, config.append().timeout());
         this.upgrade = new StateUpgrade(group, this, nodeId);
         this.finalizer = new UpgradeFinalizer(group, this, upgrade, config);
@@ -138,7 +138,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
             if (outcome instanceof Result.NotAppended(Result.Rejection why)
                     && why.reason() == Result.Reason.OUT_OF_SEQUENCE
                     && why.expected() == 0
-                    && replica.producer(batch.logId(), batch.producerId()).isEmpty()) {
+                    && replica.producers().position(batch.logId(), batch.producerId()).isEmpty()) {
                 throw new CompletionException(ServiceException.unknownProducer(why));
             }
             try {

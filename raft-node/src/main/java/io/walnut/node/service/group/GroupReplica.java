@@ -1,5 +1,10 @@
 package io.walnut.node.service.group;
 
+import io.walnut.wal.logs.machine.KnownProducers;
+import io.walnut.wal.logs.machine.Keys;
+import io.walnut.wal.logs.machine.Logs;
+import io.walnut.wal.logs.machine.Transactions;
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.keys.KeyIndex;
@@ -78,28 +83,16 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
 
     @Override
     public Optional<LogInfo> find(long logId) {
-        return pages.index().describe(logId);
+        return pages.state().logs().describe(logId);
     }
 
-    @Override
-    public long catalogVersion() {
-        return pages.index().catalogVersion();
-    }
 
-    @Override
-    public LogSettings settings(long logId) {
-        return pages.index().settings(logId);
-    }
 
-    @Override
-    public LogAttributes attributes(long logId) {
-        return pages.index().attributes(logId);
-    }
 
-    @Override
-    public Optional<ProducerPosition> producer(long logId, long producerId) {
-        return pages.index().producer(logId, producerId);
-    }
+
+
+
+
 
     @Override
     public Optional<LogDetails> details(String name) {
@@ -118,7 +111,7 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
 
     @Override
     public Optional<Long> highestRecordTime(long logId, long toOffset) {
-        return pages.index().highestRecordTime(logId, toOffset);
+        return pages.state().batches().highestRecordTime(logId, toOffset);
     }
 
     @Override
@@ -176,10 +169,7 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
         return find(log.name()).filter(found -> found.id() == log.id());
     }
 
-    @Override
-    public OptionalLong creationRequest(long logId) {
-        return pages.index().creationRequest(logId);
-    }
+
 
     @Override
     public Optional<KeyWrite> newestWrite(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException {
@@ -192,7 +182,7 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
                 }
                 BatchView record = new BatchView().over(newest.bytes().duplicate());
                 boolean isValue = record.next() && !record.deletes();
-                Optional<WriteOrder> order = WriteOrder.of(pages.index(), log.id(), newest.baseOffset(), isValue);
+                Optional<WriteOrder> order = WriteOrder.of(pages.state(), log.id(), newest.baseOffset(), isValue);
                 if (order.isPresent()) { // otherwise it has just been removed
                     return Optional.of(new KeyWrite(newest, isValue && !isExpired(newest, record), order.get()));
                 }
@@ -233,20 +223,11 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
                 "node " + nodeId + " cannot read the keys of log '" + log.name() + "': " + failure.getMessage());
     }
 
-    @Override
-    public long keyWriteCount() {
-        return pages.index().keyWriteCount();
-    }
 
-    @Override
-    public Optional<LogInfo> idempotencyLog() {
-        return pages.index().idempotencyLog();
-    }
 
-    @Override
-    public Optional<FirstAppend> firstAppend(KeyChecks.Idempotency key, long nowMs) {
-        return pages.index().firstAppend(key, nowMs);
-    }
+
+
+
 
     @Override
     public Map<String, CursorState> cursors(String name) {
@@ -255,37 +236,39 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
 
     @Override
     public Extents archived(long logId) {
-        return pages.index().archive().extents(logId);
+        return pages.state().archive().extents(logId);
     }
 
-    @Override
+    @Override public Logs logs() { return pages.state().logs(); }
+
+@Override public Keys keys() { return pages.state().keys(); }
+
+@Override public KnownProducers producers() { return pages.state().producers(); }
+
+@Override public Transactions transactions() { return pages.state().transactions(); }
+
+@Override
     public Backlogs backlogs() {
-        return new Backlogs(pages.index());
+        return pages.state().backlogs();
     }
 
     @Override
     public Queues queues() {
-        return new Queues(pages.index());
+        return pages.state().queues();
     }
 
     @Override
     public Topics topics() {
-        return pages.index().topics();
+        return pages.state().topics();
     }
 
     public HiddenValues hiddenValues() {
-        return new HiddenValues(pages::index, keys, group.environment());
+        return new HiddenValues(pages::state, keys, group.environment());
     }
 
-    @Override
-    public long writerEpoch(long logId) {
-        return pages.index().writerEpoch(logId);
-    }
 
-    @Override
-    public LogPolicy policy(long logId) {
-        return pages.index().policy(logId);
-    }
+
+
 
     @Override
     public long compactedRecords(long logId) {
@@ -294,16 +277,14 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
 
     @Override
     public Compaction compaction(long logId) {
-        return pages.index()
-                .span(logId, 0, 0)
-                .map(LogStateMachine.Span::compaction)
+        return pages.state().batches().span(logId, 0, 0)
+                .map(Batches.Span::compaction)
                 .orElse(Compaction.NONE);
     }
 
     @Override
     public long recordsFrom(LogInfo log, long offset) {
-        return pages.index()
-                .span(log.id(), 0, 0)
+        return pages.state().batches().span(log.id(), 0, 0)
                 .map(now -> {
                     long from =
                             Math.min(log.endOffset(), Math.max(offset, now.log().startOffset()));
@@ -315,38 +296,23 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
 
     @Override
     public long stableOffset(LogInfo log) {
-        return Math.min(log.endOffset(), pages.index().stableOffset(log.id()).orElse(Long.MAX_VALUE));
+        return Math.min(log.endOffset(), pages.state().transactions().stableOffset(log.id()).orElse(Long.MAX_VALUE));
     }
 
-    @Override
-    public List<OpenTransaction> openTransactions(long logId) {
-        return pages.index().openTransactions(logId);
-    }
 
-    @Override
-    public Optional<OpenTransaction> openTransaction(long logId, long producerId) {
-        return pages.index().openTransaction(logId, producerId);
-    }
 
-    @Override
-    public List<ProducerInfo> producers(long logId) {
-        return pages.index().producers(logId);
-    }
+
+
+
 
     @Override
     public AccessTable access() {
-        return pages.index().access();
+        return pages.state().access();
     }
 
-    @Override
-    public Optional<TransactionInfo> transaction(String id) {
-        return pages.index().transaction(id);
-    }
 
-    @Override
-    public List<TransactionInfo> transactions() {
-        return pages.index().transactions();
-    }
+
+
 
     @Override
     public int stateVersion() {

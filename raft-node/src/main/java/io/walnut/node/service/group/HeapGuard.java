@@ -47,7 +47,7 @@ public final class HeapGuard {
     private static final long NODE_BYTES = 32 << 20;
 
     private final Environment environment;
-    private final Supplier<LogStateMachine> index;
+    private final Supplier<LogStateMachine> state;
     private final MemberLimit own;
     private final Counter refusals;
     private final Map<String, Long> heard = new HashMap<>(); // guarded by this
@@ -66,7 +66,7 @@ public final class HeapGuard {
     private record MemberLimit(String nodeId, HeapLimit limit) {}
 
     HeapGuard(
-            Supplier<LogStateMachine> index,
+            Supplier<LogStateMachine> state,
             NodeConfig config,
             long heapBytes,
             Counter refusals,
@@ -74,7 +74,7 @@ public final class HeapGuard {
         this.environment = environment;
 
         this.refusals = refusals;
-        this.index = index;
+        this.state = state;
 
         this.own = new MemberLimit(
                 config.nodeId(),
@@ -115,12 +115,12 @@ public final class HeapGuard {
 
     /** Blocks while a snapshot is being loaded. */
     public HeapUsage usage() {
-        return index.get().heapUsage();
+        return state.get().heapUsage();
     }
 
     /** Writes a command if there is space for it, and reserves that space until the command is applied. */
     <T> CompletableFuture<T> admit(Command command, Supplier<CompletableFuture<T>> write) throws ServiceException {
-        long bytes = HeapLimit.growthBytes(index.get(), command);
+        long bytes = HeapLimit.growthBytes(state.get(), command);
         long jobs = HeapLimit.newJobs(command);
         // Reserved before the check, so that at least one of two concurrent commands sees the other.
         HeapUsage expected = expected(pendingBytes.getAndAdd(bytes), pendingJobs.getAndAdd(jobs));
@@ -140,7 +140,7 @@ public final class HeapGuard {
      */
     CompletableFuture<List<JobRange>> admit(
             QueueRequest.Take take, long nowMs, Function<QueueRequest, CompletableFuture<List<JobRange>>> write) {
-        var queues = new Queues(index.get());
+        var queues = state.get().queues();
         Queues.Supply supply =
                 queues.supply(take.logId(), take.queue(), nowMs, take.count()).orElse(null);
         if (supply == null) {
@@ -194,7 +194,7 @@ public final class HeapGuard {
             LOG.warn(
                     "queue={} log={}: delivers no new jobs while it has {} unfinished ones, and all queues have {}, because the heap of node {} has no space for more; fix the consumers that fail, or raise WALNUT_HEAP on every node",
                     take.queue(),
-                    index.get().describe(take.logId()).map(LogInfo::name).orElse(""),
+                    state.get().logs().describe(take.logId()).map(LogInfo::name).orElse(""),
                     supply.unfinished(),
                     usage().jobs().count(),
                     smallest.nodeId);
@@ -203,12 +203,12 @@ public final class HeapGuard {
 
     private void check(Command command, HeapUsage expected) throws ServiceException {
         MemberLimit member = smallest;
-        Optional<Kind> refused = member.limit.refuses(index.get(), expected, command);
+        Optional<Kind> refused = member.limit.refuses(state.get(), expected, command);
         if (refused.isPresent()) {
-            throw refusal(member, refused.get(), HeapLimit.seriesBytes(index.get(), command));
+            throw refusal(member, refused.get(), HeapLimit.seriesBytes(state.get(), command));
         }
         if (command instanceof Command.InitTransactions init
-                && index.get().transaction(init.id()).isEmpty()) {
+                && state.get().transactions().find(init.id()).isEmpty()) {
             long count = usage().transactions().count();
             int capacity = TransactionalIdShares.capacity(member.limit.bytes());
             if (count > capacity && idShares().mustWait(init, count, capacity)) {
@@ -222,7 +222,7 @@ public final class HeapGuard {
 
     void check(AppendItem batch) throws ServiceException {
         MemberLimit member = smallest;
-        Optional<Kind> refused = member.limit.refuses(index.get(), batch);
+        Optional<Kind> refused = member.limit.refuses(state.get(), batch);
         if (refused.isPresent() && !(refused.get() == Kind.PRODUCERS && isOfCoordinator(batch))) {
             throw refusal(member, refused.get(), 0);
         }
@@ -234,7 +234,7 @@ public final class HeapGuard {
             CountedShares known = counted.get();
             if (known == null || environment.nanoTime() - known.nanos > TimeUnit.SECONDS.toNanos(5)) {
                 known = new CountedShares(
-                        new TransactionalIdShares(index.get().transactions()), environment.nanoTime());
+                        new TransactionalIdShares(state.get().transactions().all()), environment.nanoTime());
                 counted.set(known);
             }
             return known.shares;
@@ -245,8 +245,7 @@ public final class HeapGuard {
     private boolean isOfCoordinator(AppendItem batch) {
         return !batch.transactional()
                 && batch.writerEpoch() != Command.NO_EPOCH
-                && index.get()
-                        .describe(batch.logId())
+                && state.get().logs().describe(batch.logId())
                         .filter(log -> log.name().startsWith(ServiceOperation.INTERNAL_PREFIX))
                         .isPresent();
     }

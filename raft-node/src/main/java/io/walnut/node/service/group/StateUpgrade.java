@@ -73,7 +73,7 @@ final class StateUpgrade {
     }
 
     private boolean isNewCluster() {
-        return group.logs().version() == 1 && group.logs().pages().index().catalogVersion() == 0;
+        return group.logs().version() == 1 && group.logs().pages().state().logs().catalogVersion() == 0;
     }
 
     /** Returns when the state has at least this version. The message of a failure begins with {@code context}. */

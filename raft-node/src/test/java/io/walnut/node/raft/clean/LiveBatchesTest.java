@@ -49,7 +49,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class LiveBatchesTest {
     private static final int LOGS = 3;
 
-    private final LogStateMachine index = new LogStateMachine();
+    private final LogStateMachine state = new LogStateMachine();
     private final List<WalRecord> whole = new ArrayList<>();
     private final NavigableMap<Long, WalRecord> cleaned = new TreeMap<>();
     private int records;
@@ -81,13 +81,13 @@ class LiveBatchesTest {
             removeSome(random);
             clean(random.nextInt(4 * LiveBatches.WINDOW));
             long live = 0;
-            for (long log : index.ids()) {
-                LogInfo info = index.describe(log).orElseThrow();
+            for (long log : state.logs().ids()) {
+                LogInfo info = state.logs().describe(log).orElseThrow();
                 for (long from = info.startOffset(); from < info.endOffset(); from += random.nextInt(1, 9)) {
-                    assertThat(read(index, cleaned::get, log, from))
-                            .isEqualTo(read(index, lsn -> whole.get((int) lsn), log, from));
+                    assertThat(read(state, cleaned::get, log, from))
+                            .isEqualTo(read(state, lsn -> whole.get((int) lsn), log, from));
                 }
-                live += read(index, cleaned::get, log, info.startOffset()).size();
+                live += read(state, cleaned::get, log, info.startOffset()).size();
             }
             assertThat(storedRecords()).isEqualTo(live);
         }
@@ -111,7 +111,7 @@ class LiveBatchesTest {
     void recordsThatDieAfterTheIndexWasReadStay() throws Exception {
         apply(new Command.Append(0, List.of(batch(1, 3, 0))));
         WalRecord entry = whole.getLast();
-        var live = new LiveBatches(index, List.of(new LsnRange(0, whole.size())), 1);
+        var live = new LiveBatches(state, List.of(new LsnRange(0, whole.size())), 1);
         apply(new Command.Delete("log1", 1));
 
         assertThat(live.reduce(entry, entry.lsn())).isSameAs(entry);
@@ -130,7 +130,7 @@ class LiveBatchesTest {
                         .formatHex(ByteString.copyFrom(reduced.duplicate()).toByteArray()))
                 .isEqualTo("7f0402" + "01010211%08x".formatted(PackWriter.crc32c(ByteBuffer.wrap(record)))
                         + "004d010001" + HexFormat.of().formatHex(record));
-        assertThatThrownBy(() -> index.apply(7, reduced)).isInstanceOf(UnsupportedCommandException.class);
+        assertThatThrownBy(() -> state.apply(7, reduced)).isInstanceOf(UnsupportedCommandException.class);
     }
 
     @ParameterizedTest
@@ -139,7 +139,7 @@ class LiveBatchesTest {
         apply(new Command.Append(0, List.of(batch(2, 1, 0), batch(1, 20, (int) seed % 3))));
         apply(new Command.Trim("log1", 1, 3));
         clean(0);
-        Collection<String> values = read(index, cleaned::get, 1, 3).values();
+        Collection<String> values = read(state, cleaned::get, 1, 3).values();
         var random = new Random(seed);
         int errors = 0;
         for (int i = 0; i < 50; i++) {
@@ -149,7 +149,7 @@ class LiveBatchesTest {
             bytes[random.nextInt(1, bytes.length)] = (byte) random.nextInt();
             var altered = new WalRecord(4, 0, ByteBuffer.wrap(bytes, 0, bytes.length - random.nextInt(2)));
             try {
-                assertThat(read(index, _ -> altered, 1, 3).values()).isSubsetOf(values);
+                assertThat(read(state, _ -> altered, 1, 3).values()).isSubsetOf(values);
             } catch (IOException e) {
                 errors++;
             }
@@ -160,7 +160,7 @@ class LiveBatchesTest {
     @Test
     void aBatchThatCannotBeDecodedStaysWholeAndIsCounted() throws Exception {
         appendTwoAndTrimOne("0a024b4c" + "0a03120162"); // the first has a Protobuf group
-        var live = new LiveBatches(index, List.of(new LsnRange(0, whole.size())), 1);
+        var live = new LiveBatches(state, List.of(new LsnRange(0, whole.size())), 1);
 
         assertThat(live.reduce(whole.get(4), 5)).isSameAs(whole.get(4));
         assertThat(live.undecodable()).isOne();
@@ -179,7 +179,7 @@ class LiveBatchesTest {
         whole.add(new WalRecord(
                 lsn, EntryTag.of(entry.build()), ByteBuffer.wrap(entry.build().toByteArray())));
         cleaned.put(lsn, whole.getLast());
-        assertThat(index.apply(lsn, command.encode())).isNotInstanceOf(Result.Rejected.class);
+        assertThat(state.apply(lsn, command.encode())).isNotInstanceOf(Result.Rejected.class);
     }
 
     private Command.AppendItem batch(long log, int count, int codec) {
@@ -192,8 +192,8 @@ class LiveBatchesTest {
     }
 
     private void removeSome(Random random) {
-        for (long id : index.ids()) {
-            LogInfo log = index.describe(id).orElseThrow();
+        for (long id : state.logs().ids()) {
+            LogInfo log = state.logs().describe(id).orElseThrow();
             var removed = new OffsetRanges.Builder();
             LongStream.range(0, log.endOffset())
                     .filter(_ -> random.nextInt(4) == 0)
@@ -206,7 +206,7 @@ class LiveBatchesTest {
     }
 
     private void clean(long expectedBatches) throws Exception {
-        var live = new LiveBatches(index, List.of(new LsnRange(0, 2), new LsnRange(2, whole.size())), expectedBatches);
+        var live = new LiveBatches(state, List.of(new LsnRange(0, 2), new LsnRange(2, whole.size())), expectedBatches);
         for (WalRecord entry : List.copyOf(cleaned.values())) {
             WalRecord kept = live.reduce(entry, whole.size() - 1);
             cleaned.compute(entry.lsn(), (_, _) -> kept);
@@ -236,7 +236,7 @@ class LiveBatchesTest {
             throws Exception {
         var pages = new PageReader(() -> state, lsn -> command(entries.apply(lsn)));
         NavigableMap<Long, String> found = new TreeMap<>();
-        long end = state.describe(log).orElseThrow().endOffset();
+        long end = state.logs().describe(log).orElseThrow().endOffset();
         for (long next = from; next < end; ) {
             RecordPage page = pages.read(log, new PageReader.Query(next, end, 7, 1 << 20, null))
                     .orElseThrow();

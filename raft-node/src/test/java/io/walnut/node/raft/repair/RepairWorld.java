@@ -305,7 +305,7 @@ public final class RepairWorld implements World {
         if (!member.isUp()) {
             return;
         }
-        member.state.index().eachBatch(0, member.applied() + 1, (log, batch) -> {
+        member.state.state().batches().eachBatch(0, member.applied() + 1, (log, batch) -> {
             try {
                 StoredFrame.StoredEntry entry = stored(member, batch.lsn());
                 long snapshot = member.snapshot().getIndex();
@@ -318,8 +318,7 @@ public final class RepairWorld implements World {
                         "reduced too far",
                         () -> member + "'s entry " + batch.lsn() + " lacks a record that its snapshot needs");
                 OffsetRanges gaps = member.state
-                        .index()
-                        .span(log.id(), 0, 0)
+                        .state().batches().span(log.id(), 0, 0)
                         .orElseThrow()
                         .compaction()
                         .removed();

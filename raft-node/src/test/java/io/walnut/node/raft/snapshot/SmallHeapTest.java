@@ -74,14 +74,14 @@ class SmallHeapTest {
 
     /** Feeds the index directly. No WAL has these commands, and nothing reads their records. */
     private static LogsState largeState() {
-        LogsState state = new LogsState();
-        ByteBuffer _ = state.apply(0, new Command.Create(1, "log").encode());
+        LogsState replicated = new LogsState();
+        ByteBuffer _ = replicated.apply(0, new Command.Create(1, "log").encode());
         var item = new Command.AppendItem(1, 0, 0, 0, 1, 0, ByteBuffer.allocate(1));
         ByteBuffer append = new Command.Append(1, Collections.nCopies(BATCHES_EACH, item)).encode();
         for (int i = 0; i < COMMANDS; i++) {
-            ByteBuffer _ = state.apply(0, append);
+            ByteBuffer _ = replicated.apply(0, append);
         }
-        return state;
+        return replicated;
     }
 
     static final class Snapshots {
@@ -89,12 +89,12 @@ class SmallHeapTest {
 
         public static void main(String[] args) throws IOException {
             Path group = Path.of(args[0]);
-            LogsState state = largeState();
+            LogsState replicated = largeState();
             try (Wal wal = Wal.open(group.resolve("wal"), WAL)) {
                 wal.awaitDurable(wal.enqueue(Batch.of(1 << 8, ByteBuffer.allocate(1))));
                 SnapshotStore store = new SnapshotStore(group);
                 store.open();
-                store.take(TermIndex.valueOf(1, 0), ByteBuffer.allocate(0), state, wal);
+                store.take(TermIndex.valueOf(1, 0), ByteBuffer.allocate(0), replicated, wal);
             }
             Path image = group.resolve("snapshots").resolve("1-0").resolve(SnapshotImage.FILE_NAME);
             var _ = SnapshotFile.of(image).verify(image);
@@ -102,9 +102,9 @@ class SmallHeapTest {
             // As in an installation, the old state is still there, which takes more room than a start.
             SnapshotStore reopened = new SnapshotStore(group);
             reopened.open();
-            var _ = reopened.loadLatest(state).orElseThrow();
+            var _ = reopened.loadLatest(replicated).orElseThrow();
             System.out.println(
-                    "records=" + state.index().describe("log").orElseThrow().endOffset());
+                    "records=" + replicated.state().logs().describe("log").orElseThrow().endOffset());
         }
     }
 

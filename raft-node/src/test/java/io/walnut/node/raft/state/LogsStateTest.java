@@ -15,7 +15,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 class LogsStateTest {
-    private final LogsState state = new LogsState();
+    private final LogsState replicated = new LogsState();
 
     @Test
     void whileAnImageIsLoadedReadersWaitAndEveryEntryIsNeeded() throws Exception {
@@ -23,14 +23,14 @@ class LogsStateTest {
         ByteBuffer _ = source.apply(0, new Command.Create(1, "log").encode());
         var image = new ByteArrayOutputStream();
         source.save(image);
-        var read = new FutureTask<>(() -> state.index().size());
+        var read = new FutureTask<>(() -> replicated.state().logs().size());
         Thread reader = Thread.ofPlatform().daemon().unstarted(read);
 
-        state.load(new ByteArrayInputStream(image.toByteArray()) {
+        replicated.load(new ByteArrayInputStream(image.toByteArray()) {
             @Override
             public synchronized int read(byte[] target, int from, int length) {
                 if (pos == 0) {
-                    assertThat(state.neededLsn()).isZero();
+                    assertThat(replicated.neededLsn()).isZero();
                     reader.start();
                     await("the reader waits", () -> reader.getState() == Thread.State.WAITING);
                 }
@@ -39,15 +39,15 @@ class LogsStateTest {
         });
 
         assertThat(read.get(1, TimeUnit.MINUTES)).isEqualTo(1);
-        assertThat(state.neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
+        assertThat(replicated.neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
     }
 
     @Test
     void aFailedLoadDoesNotLookLikeAnEmptyState() {
-        assertThatThrownBy(() -> state.load(new ByteArrayInputStream(new byte[3])))
+        assertThatThrownBy(() -> replicated.load(new ByteArrayInputStream(new byte[3])))
                 .isInstanceOf(IOException.class);
 
-        assertThatThrownBy(state::index).isInstanceOf(IllegalStateException.class);
-        assertThat(state.neededLsn()).isZero();
+        assertThatThrownBy(replicated::state).isInstanceOf(IllegalStateException.class);
+        assertThat(replicated.neededLsn()).isZero();
     }
 }

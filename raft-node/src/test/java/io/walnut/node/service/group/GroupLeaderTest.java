@@ -120,7 +120,7 @@ class GroupLeaderTest {
     @Test
     void refusedPartitionsAreReportedWithTheHeapThatTheyNeed() {
         HeapGuard guard = new HeapGuard(
-                group.logs().pages()::index, config, 44 << 20, new NodeMetrics().heapRefused, Environment.system());
+                group.logs().pages()::state, config, 44 << 20, new NodeMetrics().heapRefused, Environment.system());
         assertThatThrownBy(() ->
                         guard.admit(new Command.CreateSeries(0, "topic", 50_000, Map.of(), ""), CompletableFuture::new))
                 .hasMessageContaining("its limit is 10.0 MiB")
@@ -130,7 +130,7 @@ class GroupLeaderTest {
     @Test
     void commandsThatAreNotAppliedYetCountAgainstTheHeap() throws ServiceException {
         HeapGuard guard = new HeapGuard(
-                group.logs().pages()::index, config, 44 << 20, new NodeMetrics().heapRefused, Environment.system());
+                group.logs().pages()::state, config, 44 << 20, new NodeMetrics().heapRefused, Environment.system());
         CompletableFuture<Object> first =
                 guard.admit(new Command.CreateSeries(0, "a", 15_000, Map.of(), ""), CompletableFuture::new);
         var second = new Command.CreateSeries(0, "b", 15_000, Map.of(), "");
@@ -176,7 +176,7 @@ class GroupLeaderTest {
 
         LogInfo log = leader.create("log", Map.of(), false, 7).join().log();
 
-        assertThat(replica.creationRequest(log.id())).hasValue(7);
+        assertThat(replica.logs().creationRequest(log.id())).hasValue(7);
     }
 
     @Test

@@ -13,7 +13,7 @@ import java.nio.ByteBuffer;
 public record FirstAppend(KeyHash id, long contentHash, long firstOffset, long timestampMs, long expiresMs) {
     public static final int BYTES = KeyHash.BYTES + 4 * Long.BYTES;
 
-    /** Returns the key of the record that holds an id in {@code LogStateMachine.idempotencyLog}. */
+    /** Returns the key of the record that holds an id in {@code Keys.idempotencyLog}. */
     public static ByteBuffer recordKey(KeyHash id) {
         return id.writeTo(ByteBuffer.allocate(KeyHash.BYTES)).flip();
     }

@@ -72,14 +72,14 @@ public record KeyChecks(
     /**
      * The newest record of a key must have a certain offset.
      *
-     * @param writeCount the value of {@code LogStateMachine.keyWriteCount} before {@code foundOffset} was looked up
+     * @param writeCount the value of {@code Keys.writeCount} before {@code foundOffset} was looked up
      */
     public record Condition(int fingerprint, long expectedOffset, long foundOffset, long writeCount) {}
 
     /**
      * The batch must not be appended if its idempotency key is in use. {@link FirstAppend} describes the hashes.
      *
-     * @param storedEnd the end of {@code LogStateMachine.idempotencyLog} before the id was looked up there, or 0 without that log
+     * @param storedEnd the end of {@code Keys.idempotencyLog} before the id was looked up there, or 0 without that log
      * @param earlier what was found there
      */
     public record Idempotency(

@@ -135,7 +135,7 @@ public record LogBatches(
         return found;
     }
 
-    /** See {@code LogStateMachine.offsetAt}. */
+    /** See {@code Batches.offsetAt}. */
     public long offsetAt(long timestampMs) {
         return archived.atTime(timestampMs)
                 .map(extent -> Math.max(info.startOffset(), extent.fromOffset()))

@@ -50,7 +50,7 @@ public final class RecordTimeSearch {
         this.toOffset = toOffset;
     }
 
-    /** See {@code LogStateMachine.skipToRecordTime}. */
+    /** See {@code Batches.skipToRecordTime}. */
     public long first(long timeMs) {
         for (ArchivedRange extent : log.archived().overlapping(fromOffset, toOffset)) {
             if (highestMs(extent.batches(), rewinds) >= timeMs) {
@@ -73,7 +73,7 @@ public final class RecordTimeSearch {
         return found == null ? toOffset : live.next(found.baseOffset());
     }
 
-    /** See {@code LogStateMachine.highestRecordTime}. */
+    /** See {@code Batches.highestRecordTime}. */
     public long highest() {
         highestFirst = true;
         Predicate<Chunk> visitor = ifWanted(batch -> {

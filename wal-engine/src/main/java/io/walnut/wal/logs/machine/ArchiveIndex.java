@@ -43,13 +43,13 @@ public final class ArchiveIndex {
     final DueLogs due;
     final DueLogs pagingDue;
     final ArchivePages pages;
-    private final LogStateMachine index;
+    private final LogStateMachine state;
 
-    ArchiveIndex(LogStateMachine index) {
-        this.index = index;
-        this.due = new DueLogs(index.byId);
-        this.pagingDue = new DueLogs(index.byId);
-        this.pages = new ArchivePages(index, table);
+    ArchiveIndex(LogStateMachine state) {
+        this.state = state;
+        this.due = new DueLogs(state.byId);
+        this.pagingDue = new DueLogs(state.byId);
+        this.pages = new ArchivePages(state, table);
     }
 
     // ---- for the applying thread
@@ -65,7 +65,7 @@ public final class ArchiveIndex {
         table.add(archive.pack());
         changes.put(archive.pack().id(), (long) -archive.pack().bytes());
         for (Extent extent : archive.extents()) {
-            LogState log = index.byId.forChange(extent.logId());
+            LogState log = state.byId.forChange(extent.logId());
             if (log != null && log.accepts(extent)) {
                 long start = log.startOffset();
                 changes.merge(extent.pack(), extent.liveLength(start), Long::sum);
@@ -74,11 +74,11 @@ public final class ArchiveIndex {
                         start,
                         Long.MAX_VALUE,
                         changes);
-                index.afterRemoval(log, log.archive(extent, index::dropped));
+                state.afterRemoval(log, log.archive(extent, state::dropped));
             }
         }
         changes.forEach(table::addLiveBytes);
-        return new Result.Appends(List.of());
+        return Result.applied();
     }
 
     /** Accounts for a log that had these extents, and starts at this offset now. */
@@ -139,7 +139,7 @@ public final class ArchiveIndex {
 
     /** Returns whether a {@link Command.SweepPacks} with these values would change a pack or a deleted log. */
     public boolean needsSweep(long nowMs, long delayMs) {
-        return table.needsSweep(nowMs, delayMs) || index.deletedLogs().needsSweep(nowMs, delayMs);
+        return table.needsSweep(nowMs, delayMs) || state.deletedLogs().needsSweep(nowMs, delayMs);
     }
 
     /** Returns the highest id that a command has used or barred. */
@@ -166,13 +166,13 @@ public final class ArchiveIndex {
 
     /** Returns the archived part of a log; none if the log does not exist. */
     public Extents extents(long logId) {
-        LogState log = index.byId.get(logId);
+        LogState log = state.byId.get(logId);
         return log == null ? Extents.NONE : log.archived();
     }
 
     /** Passes on the ranges whose extents are in these pages. Looks at all logs. */
     public void eachInPages(Set<Long> numbers, BiConsumer<LogInfo, PagedExtents> action) {
-        index.byId.inOrder().forEachRemaining(log -> {
+        state.byId.inOrder().forEachRemaining(log -> {
             for (ArchivedRange range : log.archived().list()) {
                 if (range instanceof PagedExtents paged && numbers.contains(paged.page())) {
                     action.accept(log.info(), paged);
@@ -183,17 +183,17 @@ public final class ArchiveIndex {
 
     /** Converts the stored time of an archived batch to the time that users see. */
     public BatchLocation visible(BatchLocation stored) {
-        return index.rewinds().visible(stored);
+        return state.rewinds().visible(stored);
     }
 
     /** Returns the lowest stored time that users see as this time or a later one. */
     public long storedTime(long visibleMs) {
-        return index.storedTime(visibleMs);
+        return state.storedTime(visibleMs);
     }
 
     /** Returns a time that no record of these batches exceeds. */
     public long highestRecordTime(BatchSummary batches) {
-        return RecordTimeSearch.highestMs(batches, index.rewinds());
+        return RecordTimeSearch.highestMs(batches, state.rewinds());
     }
 
     // ---- what is due
@@ -211,7 +211,7 @@ public final class ArchiveIndex {
 
     /** Returns the logs that have batches to archive at a time. */
     public List<Backlog> backlogs(long nowMs) {
-        Rewinds times = index.rewinds();
+        Rewinds times = state.rewinds();
         List<Backlog> found = new ArrayList<>();
         for (long id : due.search(nowMs, times, log -> log.archiveDueMs(times))) {
             readIfIntact(
@@ -226,7 +226,7 @@ public final class ArchiveIndex {
 
     /** Assumes that all records have the same size, because the exact figure would need every batch in each round. */
     private long dueBytes(LogBatches log, long nowMs) {
-        LogPolicy policy = index.policy(log.info().id());
+        LogPolicy policy = state.logs().policy(log.info().id());
         long from = log.index().localOffset();
         long bytes = log.localBytes();
         double perOffset = (double) Math.max(1, bytes) / Math.max(1, log.info().endOffset() - from);
@@ -242,7 +242,7 @@ public final class ArchiveIndex {
     /** Returns the batches of a log that are due, up to the one that reaches a limit. Empty if none is due. */
     public Optional<LocalBatches> dueBatches(
             long logId, long nowMs, long maxBytes, int maxBatches, Uploading uploading) {
-        LogPolicy policy = index.policy(logId);
+        LogPolicy policy = state.logs().policy(logId);
         long cutoffMs = cutoffMs(policy, nowMs);
         return readIfIntact(logId, log -> {
                     long excess = policy.keepLocalBytes() > 0
@@ -266,7 +266,7 @@ public final class ArchiveIndex {
     }
 
     /**
-     * The limits of retention, as they apply to the first extent of a log. {@link LogStateMachine#expiry} removes only whole extents, because
+     * The limits of retention, as they apply to the first extent of a log. {@link Retention#expiry} removes only whole extents, because
      * it does not know their batches.
      *
      * @param cutoffMs as in {@link Command.Retain.Due}
@@ -279,9 +279,9 @@ public final class ArchiveIndex {
     /** Returns the first extents of which retention may remove a part at a time. */
     public List<ExpiringExtent> expiringExtents(long nowMs) {
         List<ExpiringExtent> found = new ArrayList<>();
-        index.byId.inOrder().forEachRemaining(state -> {
-            if (!state.archived().isEmpty() && state.retentionDueMs(index.rewinds()) <= nowMs) {
-                readIfIntact(state.id, log -> expiring(log, nowMs))
+        state.byId.inOrder().forEachRemaining(log -> {
+            if (!log.archived().isEmpty() && log.retentionDueMs(state.rewinds()) <= nowMs) {
+                readIfIntact(log.id, batches -> expiring(batches, nowMs))
                         .flatMap(Function.identity())
                         .ifPresent(found::add);
             }
@@ -292,15 +292,15 @@ public final class ArchiveIndex {
     /** Returns the logs that have too many extents in the heap, or for which there is a {@link #firstToSplit}. */
     List<Long> dueForPaging(long nowMs, Predicate<Extents> hasTooMany) {
         return pagingDue.search(
-                nowMs, index.rewinds(), log -> hasTooMany.test(log.archived()) ? Long.MIN_VALUE : splitDueMs(log));
+                nowMs, state.rewinds(), log -> hasTooMany.test(log.archived()) ? Long.MIN_VALUE : splitDueMs(log));
     }
 
     /** Returns the first range of a log if it is paged, and a trim has reached it or retention may. */
     Optional<ExpiringExtent> firstToSplit(long logId, long nowMs) {
-        LogState state = index.byId.get(logId);
-        return state == null || splitDueMs(state) > nowMs
+        LogState log = state.byId.get(logId);
+        return log == null || splitDueMs(log) > nowMs
                 ? Optional.empty()
-                : readIfIntact(logId, log -> expiring(log, nowMs)).flatMap(Function.identity());
+                : readIfIntact(logId, batches -> expiring(batches, nowMs)).flatMap(Function.identity());
     }
 
     private long splitDueMs(LogState log) {
@@ -308,13 +308,13 @@ public final class ArchiveIndex {
         if (archived.isEmpty() || !(archived.list().getFirst() instanceof PagedExtents first)) {
             return DueLogs.NEVER;
         }
-        return first.fromOffset() < archived.startOffset() ? Long.MIN_VALUE : log.retentionDueMs(index.rewinds());
+        return first.fromOffset() < archived.startOffset() ? Long.MIN_VALUE : log.retentionDueMs(state.rewinds());
     }
 
     private Optional<ExpiringExtent> expiring(LogBatches log, long nowMs) {
         long maxBytes = log.settings().maxBytes();
         long bytes = log.archived().storedBytes() + log.stableLocalBytes();
-        long cutoffMs = LogStateMachine.cutoffMs(log.settings(), nowMs, index.rewinds());
+        long cutoffMs = LogStateMachine.cutoffMs(log.settings(), nowMs, state.rewinds());
         return log.archived().list().stream()
                 .findFirst()
                 .map(first -> new ExpiringExtent(
@@ -327,7 +327,7 @@ public final class ArchiveIndex {
 
     private <T> Optional<T> readIfIntact(long logId, Function<LogBatches, T> query) {
         try {
-            return index.read(logId, query);
+            return state.read(logId, query);
         } catch (UncheckedIOException e) {
             return Optional.empty(); // the maintenance reports the file, and the other logs go on
         }

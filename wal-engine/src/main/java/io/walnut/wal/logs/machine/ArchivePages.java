@@ -34,7 +34,7 @@ final class ArchivePages {
         }
     }
 
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final PackTable packs;
 
     /** Guarded by this. */
@@ -46,15 +46,15 @@ final class ArchivePages {
     /** The id of the internal log, or 0. */
     volatile long logId;
 
-    ArchivePages(LogStateMachine index, PackTable packs) {
-        this.index = index;
+    ArchivePages(LogStateMachine state, PackTable packs) {
+        this.state = state;
         this.packs = packs;
     }
 
     void apply(long lsn, Command.ChangePages command) {
         // Even if every change is skipped, as in a restore that lacks a pack, later logs must get the same ids.
         if (logId == 0) {
-            logId = index.createInternalLog(LogName.ARCHIVE_PAGES);
+            logId = state.createInternalLog(LogName.ARCHIVE_PAGES);
         }
         List<ArchivedRange> replaced = new ArrayList<>();
         for (int slot = 0; slot < command.changes().size(); slot++) {
@@ -69,7 +69,7 @@ final class ArchivePages {
 
     private List<ArchivedRange> write(long lsn, int slot, PageChange.Write write) {
         PagedExtents paged = write.extents();
-        LogState log = index.byId.forChange(paged.logId());
+        LogState log = state.byId.forChange(paged.logId());
         if (log == null || paged.fromOffset() < log.startOffset()) {
             return List.of();
         }
@@ -80,7 +80,7 @@ final class ArchivePages {
                 || ArchivedRange.fingerprint(old) != write.fingerprint()) {
             return List.of();
         }
-        log.replaceArchived(List.of(paged.inPage(index.appendInternal(pagesLog(), lsn, slot, write.batch()))));
+        log.replaceArchived(List.of(paged.inPage(state.appendInternal(pagesLog(), lsn, slot, write.batch()))));
         return old;
     }
 
@@ -88,7 +88,7 @@ final class ArchivePages {
         PagedExtents whole = split.whole();
         long start = Long.MAX_VALUE;
         if (!takeDropped(whole)) {
-            LogState log = index.byId.forChange(whole.logId());
+            LogState log = state.byId.forChange(whole.logId());
             if (log == null
                     || !log.archived()
                             .overlapping(whole.fromOffset(), whole.toOffset())
@@ -130,14 +130,14 @@ final class ArchivePages {
                 .forEach(page -> unused.add(page, page + 1));
         if (unused.size() > 0) {
             LogState pages = pagesLog();
-            index.afterRemoval(pages, pages.compact(Compaction.NONE.withRemoved(unused.build()), index::dropped));
-            index.afterRemoval(
-                    pages, pages.trim(pages.compaction().removed().skip(pages.startOffset()), index::dropped));
+            state.afterRemoval(pages, pages.compact(Compaction.NONE.withRemoved(unused.build()), state::dropped));
+            state.afterRemoval(
+                    pages, pages.trim(pages.compaction().removed().skip(pages.startOffset()), state::dropped));
         }
     }
 
     private boolean isUsed(PagedExtents old) {
-        LogState log = index.byId.stored(old.logId());
+        LogState log = state.byId.stored(old.logId());
         return hasDropped(old.page())
                 || (log != null
                         && log.archived().list().stream()
@@ -145,7 +145,7 @@ final class ArchivePages {
     }
 
     private LogState pagesLog() {
-        return Objects.requireNonNull(index.byId.forChange(logId));
+        return Objects.requireNonNull(state.byId.forChange(logId));
     }
 
     // ---- dropped extents

@@ -17,7 +17,7 @@ import java.util.stream.LongStream;
 
 /** Finds out how far cursors are behind the ends of their logs. Reads index files, but no records. Thread-safe. */
 public final class Backlogs {
-    private final LogStateMachine index;
+    private final LogStateMachine state;
 
     /**
      * The records of a log from an offset on, without those that were trimmed, compacted or aborted.
@@ -34,31 +34,31 @@ public final class Backlogs {
         }
     }
 
-    public Backlogs(LogStateMachine index) {
-        this.index = index;
+    Backlogs(LogStateMachine state) {
+        this.state = state;
     }
 
     /** Returns the ids of the logs that may have cursors. Holds no lock between two of them. */
     public LongStream logsWithCursors() {
-        if (index.heapUsage().cursors().count() == 0) {
+        if (state.heapUsage().cursors().count() == 0) {
             return LongStream.empty();
         }
-        return index.byId.pages().stream()
+        return state.byId.pages().stream()
                 .sorted()
-                .flatMap(page -> index.byId.inPage(page).stream())
+                .flatMap(page -> state.byId.inPage(page).stream())
                 .filter(LogState::hasExtras)
                 .mapToLong(log -> log.id);
     }
 
     /** Returns the cursors of a log; none if it does not exist. */
     public Map<String, CursorState> cursors(long logId) {
-        LogState log = index.byId.get(logId);
+        LogState log = state.byId.get(logId);
         return log == null ? Map.of() : log.cursors();
     }
 
     /** Empty unless the cursor is a queue. */
     public Optional<QueueInfo> queue(long logId, String cursor, long nowMs) {
-        return new Queues(index).info(logId, cursor, nowMs);
+        return state.queues().info(logId, cursor, nowMs);
     }
 
     /**
@@ -73,7 +73,7 @@ public final class Backlogs {
         long jobs = 0;
         long sinceMs = Long.MAX_VALUE;
         long firstOffset = Long.MAX_VALUE;
-        for (JobRange range : new Queues(index).unfinished(log.id(), name)) {
+        for (JobRange range : state.queues().unfinished(log.id(), name)) {
             boolean paused = range.status() == JobRange.Status.RELEASED && range.attempts() > 0 && range.dueMs() > 0;
             if (!paused) {
                 jobs += range.size();
@@ -98,7 +98,7 @@ public final class Backlogs {
     /** Counts the records from an offset on that were appended at or after a time. */
     private long recordsSince(LogInfo log, long timeMs, long fromOffset) {
         try {
-            long offset = index.offsetAt(log.id(), timeMs).orElse(log.endOffset());
+            long offset = state.batches().offsetAt(log.id(), timeMs).orElse(log.endOffset());
             return from(log, Math.max(fromOffset, offset)).records();
         } catch (UncheckedIOException e) {
             return 0; // as in appendedMs
@@ -107,22 +107,22 @@ public final class Backlogs {
 
     /** Returns the log with that id, if it exists. */
     public Optional<LogInfo> log(long logId) {
-        return index.describe(logId);
+        return state.logs().describe(logId);
     }
 
     /** Returns the backlog from an offset up to the end that {@code log} shows. */
     public Unread from(LogInfo log, long offset) {
-        LogState state = index.byId.get(log.id());
-        if (state == null || offset >= log.endOffset()) {
+        LogState stored = state.byId.get(log.id());
+        if (stored == null || offset >= log.endOffset()) {
             return Unread.NONE;
         }
         OffsetRanges removed;
         long first;
         boolean readable;
-        synchronized (state) {
-            removed = state.compaction().removed();
-            first = removed.skip(Math.max(offset, state.startOffset()));
-            readable = first < state.stableOffset();
+        synchronized (stored) {
+            removed = stored.compaction().removed();
+            first = removed.skip(Math.max(offset, stored.startOffset()));
+            readable = first < stored.stableOffset();
         }
         if (first >= log.endOffset()) {
             return Unread.NONE;
@@ -134,9 +134,9 @@ public final class Backlogs {
 
     private long appendedMs(LogInfo log, long offset) {
         try {
-            List<BatchLocation> batches = index.locate(log.id(), offset, 1);
+            List<BatchLocation> batches = state.batches().locate(log.id(), offset, 1);
             // Afterwards, because the batch may be archived at any moment.
-            List<ArchivedRange> archived = index.archive().extents(log.id()).from(offset);
+            List<ArchivedRange> archived = state.archive().extents(log.id()).from(offset);
             if (!archived.isEmpty()) {
                 return estimateMs(archived.getFirst().batches(), offset);
             }
@@ -152,6 +152,6 @@ public final class Backlogs {
     private long estimateMs(BatchSummary batches, long offset) {
         double share = (double) Math.max(0, offset - batches.fromOffset())
                 / Math.max(1, batches.toOffset() - 1 - batches.fromOffset());
-        return index.rewinds().visible(batches.firstMs() + Math.round(share * (batches.lastMs() - batches.firstMs())));
+        return state.rewinds().visible(batches.firstMs() + Math.round(share * (batches.lastMs() - batches.firstMs())));
     }
 }

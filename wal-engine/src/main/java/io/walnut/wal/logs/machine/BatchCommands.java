@@ -39,7 +39,7 @@ final class BatchCommands {
 
     private final int mostUnpacked = Threshold.UNPACKED_LOGS.or(MOST_UNPACKED);
 
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final LogsById byId;
     private final NeededLsns needed;
     private final CursorCommands cursors;
@@ -48,7 +48,7 @@ final class BatchCommands {
     private final AtomicLong batchesInHeap;
 
     BatchCommands(
-            LogStateMachine index,
+            LogStateMachine state,
             NeededLsns needed,
             CursorCommands cursors,
             TransactionTable transactions,
@@ -57,8 +57,8 @@ final class BatchCommands {
         this.keys = keys;
         this.transactions = transactions;
         this.batchesInHeap = batchesInHeap;
-        this.index = index;
-        this.byId = index.byId;
+        this.state = state;
+        this.byId = state.byId;
         this.needed = needed;
         this.cursors = cursors;
     }
@@ -87,14 +87,14 @@ final class BatchCommands {
         if (repeated == 0) {
             refused = transaction.settlements().isEmpty()
                     ? cursors.move(transaction.moves(), transaction.timestampMs())
-                    : index.queues.settle(
+                    : state.queues.settle(
                             transaction.settlements(), !transaction.items().isEmpty(), transaction.timestampMs());
             if (refused != null) {
                 return refused;
             }
             transaction.moves().stream()
                     .filter(move -> move.offset() == Command.NO_CURSOR)
-                    .forEach(move -> index.topicCursors.removed(move.logId(), move.cursor()));
+                    .forEach(move -> state.topicCursors.removed(move.logId(), move.cursor()));
         }
         return append(lsn, transaction.items(), timestampMs, byKeys);
     }
@@ -123,7 +123,7 @@ final class BatchCommands {
     }
 
     private boolean isRepeated(AppendItem item) {
-        return Objects.requireNonNull(byId.get(item.logId())).check(item, index.version()) instanceof Appended;
+        return Objects.requireNonNull(byId.get(item.logId())).check(item, state.version()) instanceof Appended;
     }
 
     /** @param byKeys from {@link #checkKeys}, so that no batch of an atomic append can change the outcome of another; otherwise null */
@@ -158,7 +158,7 @@ final class BatchCommands {
             synchronized (log) {
                 // Batches in files do not count, because the maintenance may be about to find that all are dead.
                 hadBatches = log.hasBatchesInHeap();
-                outcome = log.append(lsn, slot, item, timestampMs, index.version());
+                outcome = log.append(lsn, slot, item, timestampMs, state.version());
             }
             LogState oldest = unpacked.size() > mostUnpacked ? byId.forChange(unpacked.remove()) : null;
             if (oldest != null) {
@@ -171,7 +171,7 @@ final class BatchCommands {
                     fenced.add(log);
                 }
                 if (item.keys().topic() != null) {
-                    topicFences.add(() -> index.topicCommands.appended(log, item.writerEpoch()));
+                    topicFences.add(() -> state.topicCommands.appended(log, item.writerEpoch()));
                 }
                 if (!hadBatches) {
                     needed.update(log);
@@ -205,7 +205,7 @@ final class BatchCommands {
             NotAppended stale = transactions.refuse(item);
             AppendOutcome known = log == null
                     ? noLog(item)
-                    : stale != null ? stale : byKeys.getOrDefault(log.id, log.check(item, index.version()));
+                    : stale != null ? stale : byKeys.getOrDefault(log.id, log.check(item, state.version()));
             refused |= known instanceof NotAppended;
             outcomes.add(known != null || log == null ? known : log.abandoned());
         }
@@ -224,7 +224,7 @@ final class BatchCommands {
                 var before = known == null
                         ? new Result.Opened(0, 0)
                         : new Result.Opened(known.epoch, known.isOpened() ? known.appended : 0);
-                producers.remove(open.producerId(), log.endOffset(), index.version());
+                producers.remove(open.producerId(), log.endOffset(), state.version());
                 return before;
             }
             if (known != null && open.epoch() != 0) {
@@ -249,7 +249,7 @@ final class BatchCommands {
     Result resolve(ResolveProducer resolve) {
         return withProducers(resolve.logId(), (log, producers) -> {
             long records = producers.resolve(
-                    resolve.producerId(), resolve.epoch(), resolve.beganAt(), log.endOffset(), index.version());
+                    resolve.producerId(), resolve.epoch(), resolve.beganAt(), log.endOffset(), state.version());
             if (records == ProducerState.FORGOTTEN) {
                 String message =
                         "log '%s' may have forgotten epoch %s of producer %016x; read the log to see what it appended"
@@ -262,7 +262,7 @@ final class BatchCommands {
 
     /** The times are stored ones. */
     Result forgetIdle(List<Long> logIds, long beforeMs, long nowMs) {
-        Result done = new Result.Appends(List.of());
+        Result done = Result.applied();
         for (long logId : logIds) {
             Result _ = withProducers(logId, (log, producers) -> {
                 producers.forgetIdle(beforeMs, nowMs, log.endOffset(), producer -> transactions.needs(log, producer));

@@ -17,18 +17,18 @@ import java.util.concurrent.ConcurrentHashMap;
  * The applying thread makes changes, and any thread may read.
  */
 public final class DeletedLogs {
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final Map<Long, LogState> logs = new ConcurrentHashMap<>();
 
-    DeletedLogs(LogStateMachine index) {
-        this.index = index;
+    DeletedLogs(LogStateMachine state) {
+        this.state = state;
     }
 
     /** Hides a log whose name has been released. */
     void keep(LogState log) {
         log.markDeleted(PackUsage.NOT_SWEPT);
-        log.openTransactions().forEach(open -> index.abort(log, open.producer().producerId()));
-        index.archive().trimmed(log.archived(), log.endOffset());
+        log.openTransactions().forEach(open -> state.abort(log, open.producer().producerId()));
+        state.archive().trimmed(log.archived(), log.endOffset());
         add(log);
     }
 
@@ -43,7 +43,7 @@ public final class DeletedLogs {
     void sweep(long nowMs, long delayMs) {
         for (LogState log : logs.values()) {
             if (lacksTime(log, nowMs)) {
-                index.byId.beforeChange(log);
+                state.byId.beforeChange(log);
                 log.markDeleted(nowMs);
             } else if (nowMs - log.deletedMs() >= delayMs) {
                 forget(log);
@@ -58,15 +58,15 @@ public final class DeletedLogs {
 
     Result forgetAll() {
         logs.values().forEach(this::forget);
-        return new Result.Appends(List.of());
+        return Result.applied();
     }
 
     private void forget(LogState log) {
         logs.remove(log.id);
-        index.byId.beforeChange(log);
-        index.byId.remove(log);
-        index.archive().pages.removeUnused(log.archived().list());
-        index.afterRemoval(log, log.trim(log.endOffset(), index::dropped));
+        state.byId.beforeChange(log);
+        state.byId.remove(log);
+        state.archive().pages.removeUnused(log.archived().list());
+        state.afterRemoval(log, log.trim(log.endOffset(), state::dropped));
     }
 
     public int size() {
@@ -86,7 +86,7 @@ public final class DeletedLogs {
         LogState log = newest(name).orElseThrow();
         logs.remove(log.id);
         log.deleted = false;
-        index.giveName(log);
+        state.giveName(log);
     }
 
     private Optional<LogState> newest(String name) {

@@ -13,7 +13,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /** Finds the extents of logs, whether they are in the heap or in pages. It reads the WAL, and never the object store. Thread-safe. */
-public record ExtentReader(LogStateMachine index, BatchReader.Source commands) {
+public record ExtentReader(LogStateMachine state, BatchReader.Source commands) {
     /** Returns the extents of a range. Fails if its page cannot be read, or was replaced meanwhile. */
     public List<Extent> read(ArchivedRange range) throws IOException {
         return switch (range) {
@@ -24,7 +24,7 @@ public record ExtentReader(LogStateMachine index, BatchReader.Source commands) {
 
     private ByteBuffer page(long offset) throws IOException {
         try {
-            BatchLocation batch = index.locate(index.archive().pages.logId, offset, 1).stream()
+            BatchLocation batch = state.batches().locate(state.archive().pages.logId, offset, 1).stream()
                     .filter(found -> found.baseOffset() == offset)
                     .findAny()
                     .orElseThrow(() -> new IOException("page " + offset + " of the archive's extents was removed"));
@@ -37,7 +37,7 @@ public record ExtentReader(LogStateMachine index, BatchReader.Source commands) {
     /** Returns some adjacent extents of a log, from the first one that ends after an offset. Reads at most one page. */
     public List<Extent> from(long logId, long offset) throws IOException {
         while (true) {
-            List<ArchivedRange> ranges = index.archive().extents(logId).from(offset);
+            List<ArchivedRange> ranges = state.archive().extents(logId).from(offset);
             if (ranges.isEmpty() || ranges.getFirst() instanceof Extent) {
                 return ranges.stream()
                         .limit(ExtentPage.MAX_EXTENTS)
@@ -46,12 +46,12 @@ public record ExtentReader(LogStateMachine index, BatchReader.Source commands) {
                         .toList();
             }
             try {
-                long start = Math.max(offset, index.archive().extents(logId).startOffset());
+                long start = Math.max(offset, state.archive().extents(logId).startOffset());
                 return read(ranges.getFirst()).stream()
                         .filter(extent -> extent.toOffset() > start)
                         .toList();
             } catch (IOException e) {
-                if (index.archive().extents(logId).has(ranges.getFirst())) {
+                if (state.archive().extents(logId).has(ranges.getFirst())) {
                     throw e;
                 }
             }
@@ -60,7 +60,7 @@ public record ExtentReader(LogStateMachine index, BatchReader.Source commands) {
 
     /** Returns whether its log still has an extent. */
     public boolean isLive(Extent extent) throws IOException {
-        return index.archive().extents(extent.logId()).has(extent)
+        return state.archive().extents(extent.logId()).has(extent)
                 || from(extent.logId(), extent.fromOffset()).contains(extent);
     }
 }

@@ -37,7 +37,7 @@ public final class ExtentSearch {
     /** Returns whether the search has ended. */
     public boolean step(ExtentReader reader) {
         int left = STEP_EXTENTS;
-        for (Iterator<LogState> logs = reader.index().byId.storedInOrder(logId); !found.isEmpty() && logs.hasNext(); ) {
+        for (Iterator<LogState> logs = reader.state().byId.storedInOrder(logId); !found.isEmpty() && logs.hasNext(); ) {
             LogState log = logs.next();
             offset = log.id == logId ? offset : 0;
             logId = log.id;

@@ -96,19 +96,19 @@ public record HeapLimit(long bytes) {
     }
 
     /** Returns the kind of state for which there is no room, or empty if the command may be written. */
-    public Optional<Kind> refuses(LogStateMachine index, Command command) {
-        return refuses(index, index.heapUsage(), command);
+    public Optional<Kind> refuses(LogStateMachine state, Command command) {
+        return refuses(state, state.heapUsage(), command);
     }
 
     /** Like the other form, for a usage that includes commands that are not applied yet. */
-    public Optional<Kind> refuses(LogStateMachine index, HeapUsage expected, Command command) {
+    public Optional<Kind> refuses(LogStateMachine state, HeapUsage expected, Command command) {
         if (newJobs(command) > Math.max(0, freeJobs(expected))) {
             return Optional.of(Kind.JOBS);
         }
-        HeapUsage usage = withReserve(expected).plusLogBytes(seriesBytes(index, command));
+        HeapUsage usage = withReserve(expected).plusLogBytes(seriesBytes(state, command));
         return usage.bytes() < bytes
                 ? Optional.empty()
-                : Optional.ofNullable(new Check(index, usage, bytes).refuses(command));
+                : Optional.ofNullable(new Check(state, usage, bytes).refuses(command));
     }
 
     /** Returns the unfinished jobs that a command restores. Those of a take are limited by {@link #roomForJobs}. */
@@ -123,7 +123,7 @@ public record HeapLimit(long bytes) {
     }
 
     /** Returns an upper bound for the heap that a command adds, apart from jobs, if that can be much more than its own length. */
-    public static long growthBytes(LogStateMachine index, Command command) {
+    public static long growthBytes(LogStateMachine state, Command command) {
         long items = switch (command) {
             case Command.Transaction transaction ->
                 transaction.items().size() + transaction.moves().size();
@@ -135,26 +135,26 @@ public record HeapLimit(long bytes) {
                         .count();
             default -> 0;
         };
-        return items * LARGEST_ITEM_BYTES + seriesBytes(index, command);
+        return items * LARGEST_ITEM_BYTES + seriesBytes(state, command);
     }
 
     /**
      * Returns the heap that a command for a series would add, or 0 for any other command. That can be tens of megabytes, so such a
      * command is judged by the usage that it would lead to.
      */
-    public static long seriesBytes(LogStateMachine index, Command command) {
+    public static long seriesBytes(LogStateMachine state, Command command) {
         return switch (command) {
             case Command.CreateSeries create -> HeapMeter.seriesBytes(create.name(), create.count());
             case Command.GrowSeries(long _, LogSeries series, int newCount) ->
                 HeapMeter.seriesBytes(series.name(), newCount - series.count())
-                        + (newCount - series.count()) * inheritedBytes(index.log(series.logName(0)));
+                        + (newCount - series.count()) * inheritedBytes(state.log(series.logName(0)));
             case Command.ConfigureTopicQueue configure ->
-                newCursors(index, configure.series(), configure.queue()) * QUEUE_BYTES;
+                newCursors(state, configure.series(), configure.queue()) * QUEUE_BYTES;
             case Command.MoveTopicCursor move
-            when !move.offsets().isEmpty() -> newCursors(index, move.series(), move.cursor()) * CURSOR_BYTES;
+            when !move.offsets().isEmpty() -> newCursors(state, move.series(), move.cursor()) * CURSOR_BYTES;
             case Command.ConfigureSeries(LogSeries series, var _, var _) ->
                 HeapMeter.extrasBytes(IntStream.range(0, Math.max(1, series.count()))
-                        .mapToObj(number -> index.log(series.logName(number)))
+                        .mapToObj(number -> state.log(series.logName(number)))
                         .takeWhile(Objects::nonNull)
                         .filter(log -> log != null && !log.hasExtras())
                         .count());
@@ -169,8 +169,8 @@ public record HeapLimit(long bytes) {
                         + first.topic().queues().size() * QUEUE_BYTES;
     }
 
-    private static long newCursors(LogStateMachine index, LogSeries series, String cursor) {
-        LogState first = index.log(series.logName(0));
+    private static long newCursors(LogStateMachine state, LogSeries series, String cursor) {
+        LogState first = state.log(series.logName(0));
         return first != null
                         && (first.topic().cursors().contains(cursor)
                                 || first.topic().queues().containsKey(cursor))
@@ -179,36 +179,36 @@ public record HeapLimit(long bytes) {
     }
 
     /** Returns the kind of state for which there is no room, or empty if the batch may be written. */
-    public Optional<Kind> refuses(LogStateMachine index, AppendItem item) {
-        HeapUsage usage = withReserve(index.heapUsage());
+    public Optional<Kind> refuses(LogStateMachine state, AppendItem item) {
+        HeapUsage usage = withReserve(state.heapUsage());
         return usage.bytes() < bytes
                 ? Optional.empty()
-                : Optional.ofNullable(new Check(index, usage, bytes).append(item));
+                : Optional.ofNullable(new Check(state, usage, bytes).append(item));
     }
 
     /** The limit is reached. The methods return the kind that is refused, or null. Commands for missing logs pass, and get their usual error. */
-    private record Check(LogStateMachine index, HeapUsage usage, long limitBytes) {
+    private record Check(LogStateMachine state, HeapUsage usage, long limitBytes) {
         @Nullable
         Kind refuses(Command command) {
             return switch (command) {
                 case Command.Create create -> create(create.name());
                 case Command.Configure configure when configure.create() -> create(configure.name());
-                case Command.Configure configure -> addExtras(index.log(configure.name()));
+                case Command.Configure configure -> addExtras(state.log(configure.name()));
                 case Command.CreateSeries create -> create(create.name() + "/0");
                 case Command.GrowSeries _ -> add(Kind.LOGS);
                 case Command.ConfigureSeries configure -> configure(configure);
                 case Command.ConfigureTopicQueue _, Command.MoveTopicCursor _ ->
-                    seriesBytes(index, command) > 0 ? add(Kind.CURSORS) : null;
+                    seriesBytes(state, command) > 0 ? add(Kind.CURSORS) : null;
                 case Command.FenceTopic fence ->
-                    addExtras(index.log(fence.series().logName(fence.series().count() - 1)));
+                    addExtras(state.log(fence.series().logName(fence.series().count() - 1)));
                 case Command.InitTransactions init ->
-                    index.transaction(init.id()).isPresent() ? null : add(Kind.TRANSACTIONS);
+                    state.transactions().find(init.id()).isPresent() ? null : add(Kind.TRANSACTIONS);
                 case Command.JoinTransaction join ->
                     join.logIds().stream().anyMatch(this::isFullOfAborts)
                             ? Kind.COMPACTED_RANGES
                             : grow(Kind.TRANSACTIONS);
-                case Command.Alter alter -> addExtras(index.log(alter.name()));
-                case Command.Fence fence -> addExtras(index.log(fence.name()));
+                case Command.Alter alter -> addExtras(state.log(alter.name()));
+                case Command.Fence fence -> addExtras(state.log(fence.name()));
                 case Command.Append append -> first(append.items(), this::append);
                 case Command.Transaction transaction -> {
                     Kind refused = first(transaction.items(), this::append);
@@ -216,9 +216,9 @@ public record HeapLimit(long bytes) {
                             ? refused
                             : first(
                                     transaction.moves(),
-                                    move -> move(index.byId.get(move.logId()), move.cursor(), move.offset()));
+                                    move -> move(state.byId.get(move.logId()), move.cursor(), move.offset()));
                 }
-                case Command.CommitCursor commit -> move(index.log(commit.name()), commit.cursor(), commit.offset());
+                case Command.CommitCursor commit -> move(state.log(commit.name()), commit.cursor(), commit.offset());
                 case Command.Lease lease -> lease(lease);
                 case Command.UseQueues use -> first(use.requests(), this::queue);
                 case Command.OpenProducer open -> open.remove() ? null : useProducer(open.logId(), open.producerId());
@@ -226,7 +226,7 @@ public record HeapLimit(long bytes) {
                 case Command.SkipOffsets skip ->
                     skip.toOffset() > skip.fromOffset()
                             ? add(Kind.COMPACTED_RANGES)
-                            : addExtras(index.byId.get(skip.logId()));
+                            : addExtras(state.byId.get(skip.logId()));
                 case Command.Compact compact -> compact(compact);
                 case Command.ChangeAccess _ -> null; // the table has a limit of its own
                 case Command.Seal _,
@@ -268,7 +268,7 @@ public record HeapLimit(long bytes) {
 
         /** An abort cannot be refused, so its ranges would otherwise grow until nothing else in the cluster may. */
         private boolean isFullOfAborts(long logId) {
-            LogState log = index.byId.get(logId);
+            LogState log = state.byId.get(logId);
             return log != null
                     && !log.policy().compactByKey()
                     && log.compaction().removed().size() >= MANY_RANGES
@@ -276,16 +276,16 @@ public record HeapLimit(long bytes) {
         }
 
         private @Nullable Kind create(String name) {
-            return index.log(name) == null ? add(Kind.LOGS) : null;
+            return state.log(name) == null ? add(Kind.LOGS) : null;
         }
 
         private @Nullable Kind configure(Command.ConfigureSeries configure) {
-            LogState first = index.log(configure.series().logName(0));
+            LogState first = state.log(configure.series().logName(0));
             String attributes = configure.attributes();
             boolean longer = first != null
                     && attributes != null
                     && attributes.length() > first.attributes().length();
-            return longer || seriesBytes(index, configure) > 0 ? grow(Kind.LOGS) : null;
+            return longer || seriesBytes(state, configure) > 0 ? grow(Kind.LOGS) : null;
         }
 
         private @Nullable Kind addExtras(@Nullable LogState log) {
@@ -294,7 +294,7 @@ public record HeapLimit(long bytes) {
 
         @Nullable
         Kind append(AppendItem item) {
-            LogState log = index.byId.get(item.logId());
+            LogState log = state.byId.get(item.logId());
             if (log == null) {
                 return null;
             }
@@ -310,7 +310,7 @@ public record HeapLimit(long bytes) {
             if (item.transactional() && grow(Kind.TRANSACTIONS) != null) {
                 return Kind.TRANSACTIONS;
             }
-            if (index.version() < StateVersion.INDEX_FILES && grow(Kind.BATCHES) != null) {
+            if (state.version() < StateVersion.INDEX_FILES && grow(Kind.BATCHES) != null) {
                 return Kind.BATCHES; // they cannot leave the heap yet
             }
             return item.writerEpoch() == Command.NO_EPOCH ? null : addExtras(log);
@@ -325,7 +325,7 @@ public record HeapLimit(long bytes) {
         }
 
         private @Nullable Kind useProducer(long logId, long producerId) {
-            LogState log = index.byId.get(logId);
+            LogState log = state.byId.get(logId);
             return log == null || window(log, producerId) >= 0 ? null : add(Kind.PRODUCERS);
         }
 
@@ -342,7 +342,7 @@ public record HeapLimit(long bytes) {
             if (!(request instanceof QueueRequest.Configure configure)) {
                 return null;
             }
-            QueueSettings old = new Queues(index)
+            QueueSettings old = state.queues()
                     .settings(configure.logId(), configure.queue())
                     .orElse(null);
             if (old == null) {
@@ -355,7 +355,7 @@ public record HeapLimit(long bytes) {
         }
 
         private @Nullable Kind lease(Command.Lease lease) {
-            LogState log = index.byId.get(lease.logId());
+            LogState log = state.byId.get(lease.logId());
             if (log == null) {
                 return null;
             }
@@ -378,7 +378,7 @@ public record HeapLimit(long bytes) {
 
         /** A compaction that joins as many ranges as it adds is always accepted. */
         private @Nullable Kind compact(Command.Compact compact) {
-            LogState log = index.byId.get(compact.logId());
+            LogState log = state.byId.get(compact.logId());
             if (log == null || add(Kind.COMPACTED_RANGES) == null) {
                 return null;
             }

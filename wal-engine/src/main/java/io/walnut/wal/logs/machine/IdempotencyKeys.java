@@ -42,7 +42,7 @@ final class IdempotencyKeys {
 
     private final int maxInHeap = Threshold.HEAP_IDEMPOTENCY_KEYS.or(MAX_IN_HEAP);
     private final int minToStore = Threshold.UNSTORED_IDEMPOTENCY_KEYS.or(MIN_TO_STORE);
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final Deque<FirstAppend> recent = new ArrayDeque<>();
     private final Map<KeyHash, FirstAppend> byId = new HashMap<>();
     /** For each n, when the last key expires whose window, rounded up to a power of two, is 2^n ms. */
@@ -52,8 +52,8 @@ final class IdempotencyKeys {
     /** 0 until the internal log is needed. */
     private volatile long logId;
 
-    IdempotencyKeys(LogStateMachine index) {
-        this.index = index;
+    IdempotencyKeys(LogStateMachine state) {
+        this.state = state;
     }
 
     long logId() {
@@ -61,7 +61,7 @@ final class IdempotencyKeys {
     }
 
     private long storedEnd() {
-        return logId == 0 ? 0 : index.describe(logId).orElseThrow().endOffset();
+        return logId == 0 ? 0 : state.logs().describe(logId).orElseThrow().endOffset();
     }
 
     /** Returns the outcome of a batch that is a repeat or is refused, or null if it may be appended. */
@@ -121,7 +121,7 @@ final class IdempotencyKeys {
 
     /** Compares visible times, so that a clock that was ahead for a while does not end the window. */
     private boolean isInUse(FirstAppend first, long nowMs) {
-        Rewinds times = index.rewinds();
+        Rewinds times = state.rewinds();
         return times.visible(nowMs) - times.visible(first.timestampMs()) < first.expiresMs() - first.timestampMs();
     }
 
@@ -140,7 +140,7 @@ final class IdempotencyKeys {
             // The key of a topic must expire in all its partitions at once.
             LogState owner = ofTopic == null
                     ? log
-                    : Objects.requireNonNullElse(index.topics().firstOf(log), log);
+                    : Objects.requireNonNullElse(state.topics().firstOf(log), log);
             long windowMs = Math.min(owner.policy().effectiveIdempotencyWindowMs(), 1L << (WINDOW_CLASSES - 1));
             remember(key, outcome.firstOffset(), outcome.timestampMs(), windowMs);
             if (ofTopic != null && inUse(ofTopic.whole(), outcome.timestampMs()).isEmpty()) {
@@ -161,7 +161,7 @@ final class IdempotencyKeys {
             byId.remove(oldest.id(), oldest);
         }
         if (logId == 0 && recent.size() >= minToStore) {
-            logId = index.createInternalLog(LogName.IDEMPOTENCY_KEYS);
+            logId = state.createInternalLog(LogName.IDEMPOTENCY_KEYS);
         }
     }
 
@@ -179,7 +179,7 @@ final class IdempotencyKeys {
         return 1L << windowClass;
     }
 
-    /** See {@link LogStateMachine#firstAppendsToStore}. */
+    /** See {@code Keys.firstAppendsToStore}. */
     synchronized List<FirstAppend> toStore(long storedEnd, int limit) {
         long skipped = storedEnd - firstNumber;
         return skipped < 0 || recent.size() - skipped < minToStore

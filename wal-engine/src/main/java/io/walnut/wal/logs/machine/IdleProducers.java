@@ -61,17 +61,17 @@ public final class IdleProducers {
     }
 
     /** Checks every log, but changes nothing. */
-    public Found search(LogStateMachine index, long nowMs) {
+    public Found search(LogStateMachine state, long nowMs) {
         searched = true;
         searchedMs = nowMs;
-        long beforeMs = index.storedTime(nowMs - idleMs);
+        long beforeMs = state.storedTime(nowMs - idleMs);
         List<List<Long>> steps = new ArrayList<>();
         List<Long> step = new ArrayList<>();
         long producers = 0;
         long bytes = 0;
-        for (Iterator<LogState> logs = index.byId.inOrder(); logs.hasNext(); ) {
+        for (Iterator<LogState> logs = state.byId.inOrder(); logs.hasNext(); ) {
             LogState log = logs.next();
-            Due due = log.readProducers(known -> due(log, known, beforeMs, index.transactions));
+            Due due = log.readProducers(known -> due(log, known, beforeMs, state.transactions));
             if (due.any) {
                 if (steps.isEmpty()
                         || step.size() == Threshold.LOGS_PER_COMMAND.or(LOGS_PER_COMMAND)

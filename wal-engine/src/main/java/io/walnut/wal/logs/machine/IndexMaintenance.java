@@ -63,7 +63,7 @@ public final class IndexMaintenance implements Closeable {
 
     private static final Logger LOG = LoggerFactory.getLogger(IndexMaintenance.class);
 
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final IndexDirectory directory;
     private final long heapBatches;
     private final Runnable wake;
@@ -104,24 +104,24 @@ public final class IndexMaintenance implements Closeable {
      * @param wake called from any thread, often with a lock held, when there is work for {@link #step}
      */
     public IndexMaintenance(
-            LogStateMachine index, Storage storage, @Nullable Path snapshot, long heapBatches, Runnable wake)
+            LogStateMachine state, Storage storage, @Nullable Path snapshot, long heapBatches, Runnable wake)
             throws IOException {
         if (heapBatches < 1) {
             throw new IllegalArgumentException("heapBatches must be at least 1, not " + heapBatches);
         }
-        this.index = index;
+        this.state = state;
         this.directory = new IndexDirectory(storage, wake);
         this.heapBatches = heapBatches;
         this.wake = wake;
-        IndexFiles loaded = index.files();
+        IndexFiles loaded = state.files();
         try {
-            for (IndexFile file : allFiles(index)) {
+            for (IndexFile file : allFiles(state)) {
                 directory.adopt(file, snapshot);
                 if (!directory.hasCopy(file)) {
                     withoutCopy.add(file);
                 }
             }
-            index.attach(new IndexFiles(directory, loaded.list, loaded.endLsn), heapBatches, wake);
+            state.attach(new IndexFiles(directory, loaded.list, loaded.endLsn), heapBatches, wake);
         } catch (IOException | RuntimeException e) {
             directory.close();
             throw e;
@@ -129,14 +129,14 @@ public final class IndexMaintenance implements Closeable {
     }
 
     /** Returns the files of batches, and then the layers. */
-    private static List<IndexFile> allFiles(LogStateMachine index) {
-        return Stream.concat(index.files().list.stream(), index.images.layers.files().stream())
+    private static List<IndexFile> allFiles(LogStateMachine state) {
+        return Stream.concat(state.files().list.stream(), state.images.layers.files().stream())
                 .toList();
     }
 
     /** Returns whether so many batches are in the heap that the state should be switched to the version that has files. */
-    public static boolean needsUpgrade(LogStateMachine index, long heapBatches) {
-        return index.version() < StateVersion.INDEX_FILES && index.batchesInHeap() / UPGRADE_FACTOR >= heapBatches;
+    public static boolean needsUpgrade(LogStateMachine state, long heapBatches) {
+        return state.version() < StateVersion.INDEX_FILES && state.batches().inHeap() / UPGRADE_FACTOR >= heapBatches;
     }
 
     /** Sets which files must not be deleted although the index no longer uses them, because a saved image names them. */
@@ -173,17 +173,17 @@ public final class IndexMaintenance implements Closeable {
     // ---- from the heap into a file
 
     private boolean flush() throws IOException {
-        IndexFiles before = index.files();
-        long endLsn = index.nextLsn();
-        if (index.version() < StateVersion.INDEX_FILES
-                || index.batchesInHeap() < heapBatches
+        IndexFiles before = state.files();
+        long endLsn = state.nextLsn();
+        if (state.version() < StateVersion.INDEX_FILES
+                || state.batches().inHeap() < heapBatches
                 || endLsn <= before.endLsn) {
             return false;
         }
         List<LogState> logs = new ArrayList<>();
         List<IndexFile> files = new ArrayList<>(before.list);
         try (var writer = new IndexFileWriter(directory, before.endLsn, endLsn)) {
-            for (Iterator<LogState> all = index.byId.storedInOrder(0); all.hasNext(); ) {
+            for (Iterator<LogState> all = state.byId.storedInOrder(0); all.hasNext(); ) {
                 LogState log = all.next();
                 BatchIndex batches = log.copyIfInHeap();
                 if (batches != null) {
@@ -197,7 +197,7 @@ public final class IndexMaintenance implements Closeable {
             }
         }
         publish(files, endLsn);
-        logs.forEach(log -> index.moveToFiles(log, endLsn));
+        logs.forEach(log -> state.moveToFiles(log, endLsn));
         return true;
     }
 
@@ -211,8 +211,8 @@ public final class IndexMaintenance implements Closeable {
     }
 
     private void publish(List<IndexFile> files, long endLsn) {
-        IndexFiles before = index.files();
-        index.replaceFiles(new IndexFiles(directory, files, endLsn));
+        IndexFiles before = state.files();
+        state.replaceFiles(new IndexFiles(directory, files, endLsn));
         replaced.add(before);
         mayDelete = true;
     }
@@ -224,25 +224,25 @@ public final class IndexMaintenance implements Closeable {
     private boolean countRemovals() {
         boolean progress = false;
         long[] read = {0};
-        for (int left = index.withRemovals.size(); left > 0 && read[0] < 1 << 16; left--) {
-            LogState log = index.withRemovals.poll();
+        for (int left = state.withRemovals.size(); left > 0 && read[0] < 1 << 16; left--) {
+            LogState log = state.withRemovals.poll();
             if (log == null) {
                 break;
             }
             try {
-                FiledBatches.Counted counted = log.batches(index.files()).countRemoved((file, batch) -> {
+                FiledBatches.Counted counted = log.batches(state.files()).countRemoved((file, batch) -> {
                     read[0]++;
                     file.deadBatches++;
-                    index.removed(batch);
+                    state.removed(batch);
                 });
                 read[0] += 64; // for the search
                 progress = true;
-                index.counted(log, counted);
+                state.counted(log, counted);
             } catch (UncheckedIOException e) {
                 if (!lost.isEmpty() && recount(log)) {
                     progress = true;
                 } else {
-                    index.withRemovals.add(log);
+                    state.withRemovals.add(log);
                 }
             }
         }
@@ -252,7 +252,7 @@ public final class IndexMaintenance implements Closeable {
     /** Without this, a log would keep the WAL for good even after its batches in a lost block have been removed. */
     private boolean recount(LogState log) {
         try {
-            return index.recount(log);
+            return state.recount(log);
         } catch (UncheckedIOException e) {
             return false; // the log still needs the block
         }
@@ -287,8 +287,8 @@ public final class IndexMaintenance implements Closeable {
     }
 
     private void deleteUnused() throws IOException {
-        IndexFiles current = index.files();
-        int unneeded = IndexFiles.firstEndingAbove(current.list, index.neededLsn());
+        IndexFiles current = state.files();
+        int unneeded = IndexFiles.firstEndingAbove(current.list, state.batches().neededLsn());
         if (unneeded > 0) {
             List<IndexFile> dropped = current.list.subList(0, unneeded);
             if (merge != null && merge.inputs.stream().anyMatch(dropped::contains)) {
@@ -299,14 +299,14 @@ public final class IndexMaintenance implements Closeable {
         if (replaced.removeIf(IndexFiles::retire)) {
             mayDelete = true;
         }
-        if (!index.images.isCapturing() && !layers.equals(index.images.layers.files())) {
-            layers = index.images.layers.files();
+        if (!state.images.isCapturing() && !layers.equals(state.images.layers.files())) {
+            layers = state.images.layers.files();
             mayDelete = true;
         }
         if (mayDelete) {
             mayDelete = false;
             Set<String> names = new HashSet<>();
-            index.files().list.forEach(file -> names.add(file.name));
+            state.files().list.forEach(file -> names.add(file.name));
             replaced.forEach(files -> files.list.forEach(file -> names.add(file.name)));
             if (merge != null) {
                 names.add(merge.output.name);
@@ -317,7 +317,7 @@ public final class IndexMaintenance implements Closeable {
             try {
                 // A capture may begin or end meanwhile. It is open until its files are kept, so the order of the checks
                 // matters.
-                directory.deleteAllBut(name -> names.contains(name) || index.usesLayer(name) || kept.contains(name));
+                directory.deleteAllBut(name -> names.contains(name) || state.usesLayer(name) || kept.contains(name));
             } catch (IOException e) {
                 mayDelete = true;
                 throw e;
@@ -328,7 +328,7 @@ public final class IndexMaintenance implements Closeable {
     // ---- merging
 
     private boolean merge(long freeBytes) throws IOException {
-        IndexFiles current = index.files();
+        IndexFiles current = state.files();
         IndexMerge running = merge;
         if (running == null) {
             List<IndexFile> inputs = IndexMerge.choose(
@@ -354,11 +354,11 @@ public final class IndexMaintenance implements Closeable {
     }
 
     private void replace(List<IndexFile> old, @Nullable IndexFile file) {
-        publish(replacing(old, file), index.files().endLsn);
+        publish(replacing(old, file), state.files().endLsn);
     }
 
     private List<IndexFile> replacing(List<IndexFile> old, @Nullable IndexFile file) {
-        List<IndexFile> files = new ArrayList<>(index.files().list);
+        List<IndexFile> files = new ArrayList<>(state.files().list);
         int at = files.indexOf(old.getFirst());
         files.subList(at, at + old.size()).clear();
         if (file != null) {
@@ -368,7 +368,7 @@ public final class IndexMaintenance implements Closeable {
     }
 
     private @Nullable LiveOffsets offsetsToKeep(long logId) {
-        LogState log = index.byId.stored(logId);
+        LogState log = state.byId.stored(logId);
         return log == null ? null : log.uncountedOffsets();
     }
 
@@ -388,7 +388,7 @@ public final class IndexMaintenance implements Closeable {
             return false;
         }
         try {
-            if (allFiles(index).contains(file) && !directory.hasCopy(file)) {
+            if (allFiles(state).contains(file) && !directory.hasCopy(file)) {
                 directory.copy(file);
             }
         } catch (UncheckedIOException e) {
@@ -402,7 +402,7 @@ public final class IndexMaintenance implements Closeable {
         if (directory.damaged.isEmpty()) {
             return false;
         }
-        Set<IndexFile> current = Set.copyOf(allFiles(index));
+        Set<IndexFile> current = Set.copyOf(allFiles(state));
         directory.damaged.retainAll(current);
         lost.retainAll(current);
         for (IndexFile file : directory.damaged) {
@@ -421,7 +421,7 @@ public final class IndexMaintenance implements Closeable {
 
     private void lose(IndexFile file, UncheckedIOException cause) {
         if (IndexFile.isLayer(file.name)) {
-            index.images.layers.lose(file);
+            state.images.layers.lose(file);
             repaired.incrementAndGet();
             LOG.warn("the next image replaces the index file {}: {}", file.name, cause.getMessage());
         } else {
@@ -432,7 +432,7 @@ public final class IndexMaintenance implements Closeable {
 
     /** Returns whether the saved images name a file that can no longer be loaded, and that only a new image replaces. */
     public boolean needsImage() {
-        return index.images.layers.hasLost();
+        return state.images.layers.hasLost();
     }
 
     /** Repairs all files that are known to be damaged, or adds them to the {@link #lostFiles}, without waiting for a step. */
@@ -452,7 +452,7 @@ public final class IndexMaintenance implements Closeable {
      * @throws IOException if the file stays lost
      */
     public void rebuild(String name, Replicas replicas) throws IOException {
-        IndexFile old = index.files().list.stream()
+        IndexFile old = state.files().list.stream()
                 .filter(file -> file.name.equals(name))
                 .findFirst()
                 .orElse(null);
@@ -464,7 +464,7 @@ public final class IndexMaintenance implements Closeable {
             long lastLsn = -1;
             for (var at = IndexPage.Position.START; !at.equals(IndexPage.Position.END); ) {
                 var request = new IndexPage.Request(old.fromLsn, old.toLsn, at);
-                IndexPage own = IndexPage.read(index, request);
+                IndexPage own = IndexPage.read(state, request);
                 boolean readable = own.advances(request);
                 IndexPage page = readable ? own : replicas.read(request);
                 if (!page.advances(request)) {
@@ -511,12 +511,12 @@ public final class IndexMaintenance implements Closeable {
     }
 
     private void swap(IndexFile old, @Nullable IndexFile file) throws IOException {
-        if (!index.files().list.contains(old)) {
+        if (!state.files().list.contains(old)) {
             return;
         }
-        var candidate = new IndexFiles(directory, replacing(List.of(old), file), index.files().endLsn);
+        var candidate = new IndexFiles(directory, replacing(List.of(old), file), state.files().endLsn);
         List<LogState> logs = new ArrayList<>();
-        for (Iterator<LogState> all = index.byId.storedInOrder(0); all.hasNext(); ) {
+        for (Iterator<LogState> all = state.byId.storedInOrder(0); all.hasNext(); ) {
             LogState log = all.next();
             if (log.overlaps(old.fromLsn, old.toLsn)) {
                 requireNoHole(log.batches(candidate), old);
@@ -560,12 +560,12 @@ public final class IndexMaintenance implements Closeable {
 
     /** Returns the names of the current files. */
     public List<String> files() {
-        return allFiles(index).stream().map(file -> file.name).toList();
+        return allFiles(state).stream().map(file -> file.name).toList();
     }
 
     /** Returns the disk space of the current files and their copies. */
     public long bytesOnDisk() {
-        return 2 * allFiles(index).stream().mapToLong(IndexFile::bytes).sum();
+        return 2 * allFiles(state).stream().mapToLong(IndexFile::bytes).sum();
     }
 
     /** Returns the number of repairs and rebuilds so far. After each, links to the file that were made earlier lead to the damaged one. */
@@ -584,7 +584,7 @@ public final class IndexMaintenance implements Closeable {
     }
 
     private Stream<IndexFile> currentLost() {
-        return lost.isEmpty() ? Stream.empty() : index.files().list.stream().filter(lost::contains);
+        return lost.isEmpty() ? Stream.empty() : state.files().list.stream().filter(lost::contains);
     }
 
     /**
@@ -594,8 +594,8 @@ public final class IndexMaintenance implements Closeable {
      * @param pace is told the number of bytes after each read, and may block or throw
      */
     public void verify(String name, IntConsumer pace) {
-        try (IndexFiles pinned = index.pinFiles()) {
-            for (IndexFile layer : index.images.layers.files()) {
+        try (IndexFiles pinned = state.pinFiles()) {
+            for (IndexFile layer : state.images.layers.files()) {
                 if (layer.name.equals(name) && !directory.verify(layer, pace)) {
                     wake.run();
                 }

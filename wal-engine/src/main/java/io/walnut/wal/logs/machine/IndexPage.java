@@ -86,21 +86,21 @@ public record IndexPage(List<Entry> entries, Position next, long lastLsn) {
      * Reads a page from an index that has applied all commands of the range. The page ends early at a block that cannot be read, so
      * it may not {@linkplain #advances advance}.
      */
-    public static IndexPage read(LogStateMachine index, Request request) {
+    public static IndexPage read(LogStateMachine state, Request request) {
         List<Entry> entries = new ArrayList<>();
         Position next = Position.END;
-        Iterator<LogState> logs = index.byId.storedInOrder(request.after.logId);
+        Iterator<LogState> logs = state.byId.storedInOrder(request.after.logId);
         for (int searched = 0; logs.hasNext() && next.equals(Position.END); ) {
             LogState log = logs.next();
             if (log.overlaps(request.fromLsn, request.toLsn)) {
                 Position start = log.id == request.after.logId ? request.after : new Position(log.id, 0, 0);
                 next = searched++ == Threshold.INDEX_STEP_BATCHES.or(MAX_LOGS)
                         ? start
-                        : index.readStored(log.id, view -> readLog(view, request, start, entries))
+                        : state.readStored(log.id, view -> readLog(view, request, start, entries))
                                 .orElse(Position.END);
             }
         }
-        return new IndexPage(entries, next, index.begunLsn());
+        return new IndexPage(entries, next, state.begunLsn());
     }
 
     /** Returns where to continue, or {@link Position#END} if the log has no more batches in the range. */

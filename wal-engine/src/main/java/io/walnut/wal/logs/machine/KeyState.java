@@ -18,11 +18,11 @@ import org.jspecify.annotations.Nullable;
 final class KeyState {
     final RecentKeyWrites writes = new RecentKeyWrites();
     final IdempotencyKeys idempotency;
-    private final LogStateMachine index;
+    private final LogStateMachine state;
 
-    KeyState(LogStateMachine index) {
-        this.index = index;
-        idempotency = new IdempotencyKeys(index);
+    KeyState(LogStateMachine state) {
+        this.state = state;
+        idempotency = new IdempotencyKeys(state);
     }
 
     /**
@@ -36,7 +36,7 @@ final class KeyState {
         if (key == null && condition == null) {
             return null;
         }
-        AppendOutcome other = log.check(item, index.version());
+        AppendOutcome other = log.check(item, state.version());
         if (other instanceof Result.Appended) {
             return null;
         }
@@ -48,16 +48,16 @@ final class KeyState {
         if (outcome != null || other != null || condition == null) {
             return outcome;
         }
-        LogState first = topic == null ? null : index.topics().firstOf(log);
+        LogState first = topic == null ? null : state.topics().firstOf(log);
         return topic == null || first == null
                 ? writes.check(log, condition, log.id, log, false)
                 : writes.check(
-                        log, condition, scopeOf(first), index.byId.get(topic.foundLogId()), topic.foundElsewhere());
+                        log, condition, scopeOf(first), state.byId.get(topic.foundLogId()), topic.foundElsewhere());
     }
 
     void appended(LogState log, AppendItem item, Result.Appended outcome) {
         if (writes.records(log)) {
-            LogState first = index.topics().firstOf(log);
+            LogState first = state.topics().firstOf(log);
             writes.appended(item, first == null ? new long[] {log.id} : new long[] {log.id, scopeOf(first)});
         }
         idempotency.appended(log, item, outcome);

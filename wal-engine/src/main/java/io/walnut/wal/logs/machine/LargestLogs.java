@@ -18,13 +18,13 @@ public final class LargestLogs {
     private LargestLogs() {}
 
     /** Returns up to {@code limit} logs, largest first. */
-    public static List<LocalSize> of(LogStateMachine index, int limit) {
+    public static List<LocalSize> of(LogStateMachine state, int limit) {
         Queue<LocalSize> largest = new PriorityQueue<>(BY_SIZE);
-        index.byId.inOrder().forEachRemaining(log -> {
+        state.byId.inOrder().forEachRemaining(log -> {
             long least = largest.size() < limit ? 0 : largest.element().bytes;
             long bytes = log.mostLocalBytes();
             if (bytes > least && log.policy().compactByKey()) {
-                bytes = index.read(log.id, LargestLogs::withoutCompacted).orElse(0L);
+                bytes = state.read(log.id, LargestLogs::withoutCompacted).orElse(0L);
             }
             if (bytes > least) {
                 largest.add(new LocalSize(log.name(), bytes));

@@ -95,14 +95,15 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The state machine of all named logs, with the index of the locations of their batches in the WAL. One thread applies commands, which
- * does no I/O; any thread may read at the same time.
+ * does no I/O; any thread may read at the same time, through the view of a subject, such as {@link #logs} or {@link #queues}. A view belongs
+ * to one state, which a snapshot may replace.
  *
- * <p>By itself, the index keeps everything in the heap. With an {@link IndexMaintenance}, and from {@link StateVersion#INDEX_FILES} on, all
+ * <p>By itself, the state keeps everything in the heap. With an {@link IndexMaintenance}, and from {@link StateVersion#INDEX_FILES} on, all
  * but the newest batches are in files. The methods that look at batches may then read files, and throw {@link
  * java.io.UncheckedIOException} if that fails.
  */
-public final class LogStateMachine implements LogSeries.Logs {
-    /** The result of {@link #neededLsn} if no log has records. */
+public final class LogStateMachine  {
+    /** The result of {@link Batches#neededLsn} if no log has records. */
     public static final long NEEDS_NONE = LogState.NEEDS_NONE;
 
     private static final Logger LOG = LoggerFactory.getLogger(LogStateMachine.class);
@@ -111,20 +112,21 @@ public final class LogStateMachine implements LogSeries.Logs {
     final Images images = new Images();
     final LogsById byId = new LogsById(images);
     final NeededLsns needed = new NeededLsns();
-    private final Topics topics = new Topics(this);
+    private final Logs logs = new Logs(this);
+ private final Topics topics = new Topics(this);
     final TopicCommands topicCommands = new TopicCommands(this);
     final TopicCursors topicCursors = new TopicCursors(this, topicCommands);
     final CursorCommands cursors = new CursorCommands(byId);
     final QueueCommands queues = new QueueCommands(byId, topicCursors::queueConfigured);
-    private final AtomicLong batchesInHeap = new AtomicLong();
+    final AtomicLong batchesInHeap = new AtomicLong();
     private final AccessTable access = new AccessTable();
     final TransactionTable transactions = new TransactionTable(this);
     final KeyState keys = new KeyState(this);
     private final BatchCommands batches = new BatchCommands(this, needed, cursors, transactions, keys, batchesInHeap);
-    private final RecentCreations creations = new RecentCreations();
+    final RecentCreations creations = new RecentCreations();
     private final SeriesCommands series = new SeriesCommands(this, topicCommands);
-    private final DueLogs retention = new DueLogs(byId);
-    private final DueLogs compactions = new DueLogs(byId);
+    final DueLogs retentionDue = new DueLogs(byId);
+    final DueLogs compactionDue = new DueLogs(byId);
     final DueLogs deadLetters = new DueLogs(byId);
     private final ArchiveIndex archive = new ArchiveIndex(this);
     private final DeletedLogs deleted = new DeletedLogs(this);
@@ -151,7 +153,7 @@ public final class LogStateMachine implements LogSeries.Logs {
     /** If the time of the logs is ahead by less than this, it is not rewound, but stands still until the clock has caught up. */
     private static final long AHEAD_MS = 60_000;
 
-    /** Is told of changes. Its methods must return quickly, and must not call the index. */
+    /** Is told of changes. Its methods must return quickly, and must not call the state. */
     public interface Listener {
         /** Called by the applying thread after a command that may have changed, created or deleted this log. */
         default void changed(long logId) {}
@@ -162,7 +164,7 @@ public final class LogStateMachine implements LogSeries.Logs {
          */
         default void removed(long lsn, int bytes) {}
 
-        /** Called by the owner of the index after it has replaced it with one that was loaded from an image. */
+        /** Called by the owner of the state after it has replaced it with one that was loaded from an image. */
         default void replaced() {}
     }
 
@@ -230,13 +232,13 @@ public final class LogStateMachine implements LogSeries.Logs {
 
     private void updateCatalogVersion() {
         long created = nextLogId - 1;
-        catalogVersion = created + (created - size());
+        catalogVersion = created + (created - logs().size());
     }
 
     private void reschedule(LogState log) {
         if (log.hasExtras()) { // otherwise it has no settings
-            retention.changed(log.id);
-            compactions.changed(log.id);
+            retentionDue.changed(log.id);
+            compactionDue.changed(log.id);
             deadLetters.changed(log.id);
             archive.due.changed(log.id);
             archive.pagingDue.changed(log.id);
@@ -303,23 +305,23 @@ public final class LogStateMachine implements LogSeries.Logs {
                     transactions.expire(expire, advanceTime(expire.timestampMs()));
                 case Command.ChangeAccess change -> {
                     access.change(change.changes());
-                    yield new Result.Appends(List.of());
+                    yield Result.applied();
                 }
                 case Command.Archive added -> archive.apply(added);
                 case Command.SweepPacks sweep -> {
                     archive.table.sweep(sweep);
                     deleted.sweep(sweep.timestampMs(), sweep.delayMs());
-                    yield new Result.Appends(List.of());
+                    yield Result.applied();
                 }
                 case Command.ChangePages pages -> {
                     archive.pages.apply(lsn, pages);
-                    yield new Result.Appends(List.of());
+                    yield Result.applied();
                 }
                 case Command.ForgetDeletedLogs _ -> deleted.forgetAll();
                 case Command.SkipOffsets skip -> skip(skip);
                 case Command.AdoptPacks(String history) -> {
                     archive.table.adopt(history);
-                    yield new Result.Appends(List.of());
+                    yield Result.applied();
                 }
                 case Expire expire -> expire(expire);
                 case Retain retain -> retain(retain);
@@ -368,7 +370,7 @@ public final class LogStateMachine implements LogSeries.Logs {
             topicCommands.adopt();
         }
         version = Math.max(version, (int) to);
-        return new Result.Appends(List.of());
+        return Result.applied();
     }
 
     /** Returns the version of the state, which says which commands may be used. */
@@ -392,11 +394,6 @@ public final class LogStateMachine implements LogSeries.Logs {
             topicCommands.publish(log);
             return done(log);
         });
-    }
-
-    /** Returns the id of the request that created a log, or 0 if it had none. Empty unless the log was created recently, and on its own. */
-    public OptionalLong creationRequest(long logId) {
-        return creations.requestOf(logId);
     }
 
     /** Returns a log with the next id. Readers do not find it before {@link #publish}. */
@@ -472,7 +469,7 @@ public final class LogStateMachine implements LogSeries.Logs {
                                 : 0);
             }
         }
-        return new Result.Appends(List.of());
+        return Result.applied();
     }
 
     private Result retain(Retain retain) {
@@ -486,7 +483,7 @@ public final class LogStateMachine implements LogSeries.Logs {
                 expire(log, nowMs, holds ? due.beforeOffset() : 0);
             }
         }
-        return new Result.Appends(List.of());
+        return Result.applied();
     }
 
     private void advanceProvisionalTime(long nowMs) {
@@ -633,13 +630,13 @@ public final class LogStateMachine implements LogSeries.Logs {
             rewinds = rewinds.then(step);
             byId.changeAll(log -> log.rewind(step));
             keys.idempotency.rewind(step);
-            retention.allChanged();
-            compactions.allChanged();
+            retentionDue.allChanged();
+            compactionDue.allChanged();
             deadLetters.allChanged();
             archive.due.allChanged();
             archive.pagingDue.allChanged();
         }
-        return new Result.Appends(List.of());
+        return Result.applied();
     }
 
     /** Returns the time of the logs. No record has a later time, and no new record gets an earlier one. */
@@ -702,76 +699,32 @@ public final class LogStateMachine implements LogSeries.Logs {
                 Reason.OFFSET_BEYOND_END, what + ": it ends at " + log.info().endOffset(), log, 0);
     }
 
-    /** Returns the log of that name, if it exists. */
-    @Override
-    public Optional<LogInfo> describe(String name) {
-        return Optional.ofNullable(byName.get(name)).map(LogState::info).map(info -> rewinds.visible(info));
-    }
-
-    /** Returns the log with that id, if it exists. */
-    public Optional<LogInfo> describe(long logId) {
-        return Optional.ofNullable(byId.get(logId)).map(LogState::info).map(info -> rewinds.visible(info));
-    }
-
-    /** Returns the number of creations and deletions of logs so far. It rises when such a command has been applied completely. */
-    public long catalogVersion() {
-        return catalogVersion;
-    }
-
-    /** Returns the same as {@link #describe}, with details that take longer to compute. */
-    public Optional<LogDetails> details(String name) {
-        LogState log = byName.get(name);
-        if (log == null) {
-            return Optional.empty();
-        }
-        while (true) {
-            try (IndexFiles pinned = pinFiles()) {
-                LogDetails details;
-                LogBatches view;
-                synchronized (log) {
-                    details = log.details(0);
-                    view = log.batches(pinned);
-                }
-                if (byId.get(log.id) == null) {
-                    return Optional.empty();
-                }
-                if (pinned == files) {
-                    return Optional.of(rewinds.visible(new LogDetails(
-                            details.info(),
-                            details.settings(),
-                            view.bytes(),
-                            details.writerEpoch(),
-                            details.cursors())));
-                }
-            }
-        }
-    }
-
-    /** Returns the cursors of a log, sorted by name. Empty if there is no such log. */
-    public Map<String, CursorState> cursors(String name) {
-        LogState log = byName.get(name);
-        return log == null ? Map.of() : log.cursors();
-    }
-
-    /**
-     * Returns up to {@code limit} logs, sorted by name, whose names start with {@code prefix} and sort strictly after
-     * {@code after}.
-     */
-    public List<LogInfo> list(String prefix, String after, int limit) {
-        return byName.list(prefix, after, limit).stream()
-                .map(LogState::info)
-                .map(info -> rewinds.visible(info))
-                .toList();
-    }
-
-    /** Returns what the index holds in the heap. Takes constant time. */
+    /** Returns what the state holds in the heap. Takes constant time. */
     public HeapUsage heapUsage() {
         return byId.heap
-                .usage(batchesInHeap(), transactions.heapUsage())
+                .usage(batches().inHeap(), transactions.heapUsage())
                 .plusLogBytes(archive.table.heapBytes() + archive.pages.heapBytes() + access.heapBytes());
     }
 
-    public Topics topics() {
+    public Logs logs() { return logs; }
+
+public Batches batches() { return new Batches(this); }
+
+public KnownProducers producers() { return new KnownProducers(this); }
+
+public Transactions transactions() { return new Transactions(this); }
+
+public Keys keys() { return new Keys(this); }
+
+public Retention retention() { return new Retention(this); }
+
+public Compactions compactions() { return new Compactions(this); }
+
+public Queues queues() { return new Queues(this); }
+
+public Backlogs backlogs() { return new Backlogs(this); }
+
+public Topics topics() {
         return topics;
     }
 
@@ -780,7 +733,7 @@ public final class LogStateMachine implements LogSeries.Logs {
         return access;
     }
 
-    /** Returns what the index knows about archived records. */
+    /** Returns what the state knows about archived records. */
     public ArchiveIndex archive() {
         return archive;
     }
@@ -790,7 +743,11 @@ public final class LogStateMachine implements LogSeries.Logs {
         return deleted;
     }
 
-    Rewinds rewinds() {
+    long lastTimestampMs() { return lastTimestampMs; }
+
+long catalogVersion() { return catalogVersion; }
+
+Rewinds rewinds() {
         return rewinds;
     }
 
@@ -801,95 +758,6 @@ public final class LogStateMachine implements LogSeries.Logs {
 
     long storedTime(long visibleMs) {
         return rewinds.stored(visibleMs);
-    }
-
-    /** Returns the number of logs that clients can see. */
-    public int namedLogs() {
-        return size() - (keys.idempotency.logId() == 0 ? 0 : 1) - (archive.pages.logId == 0 ? 0 : 1);
-    }
-
-    /** Returns the number of logs, including the internal ones. */
-    public int size() {
-        return byId.size() - deleted.size();
-    }
-
-    /**
-     * Returns the locations of up to {@code limit} batches, starting with the one that contains {@code offset}. Returns an
-     * empty list if the log does not exist or ends there. If the offset was trimmed or archived, the result begins at the
-     * first local batch.
-     */
-    public List<BatchLocation> locate(long logId, long offset, int limit) {
-        return span(logId, offset, limit).map(Span::batches).orElse(List.of());
-    }
-
-    /**
-     * Returns the offset of the first record appended at or after a time, or the end of the log if there is none. Empty if
-     * the log does not exist. If that record is archived, returns the first live offset of its extent.
-     */
-    public Optional<Long> offsetAt(long logId, long timestampMs) {
-        return read(logId, log -> log.offsetAt(rewinds.stored(timestampMs)));
-    }
-
-    /**
-     * Skips the batches whose records all have a time below {@code timeMs}, and returns the first remaining offset from {@code fromOffset}
-     * on, or {@code toOffset} if there is none below that. The caller must read the batch there, because its {@code RecordTimes} may be
-     * unknown, or come from a record that was removed. Empty if the log does not exist.
-     */
-    public Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs) {
-        return read(logId, log -> new RecordTimeSearch(log, rewinds, fromOffset, toOffset).first(timeMs));
-    }
-
-    /**
-     * Returns the highest known record time of the live batches below an offset, or {@link Long#MIN_VALUE}. The record with that time may
-     * have been removed. Empty if the log does not exist.
-     */
-    public Optional<Long> highestRecordTime(long logId, long toOffset) {
-        return read(logId, log -> new RecordTimeSearch(log, rewinds, 0, toOffset).highest());
-    }
-
-    /** A log, some of its batches and its compacted ranges, all at the same moment. */
-    public record Span(LogInfo log, List<BatchLocation> batches, Compaction compaction) {}
-
-    /** Returns the same batches as {@link #locate}, with what a reader needs to explain missing offsets. */
-    public Optional<Span> span(long logId, long offset, int limit) {
-        return read(logId, log -> {
-            Rewinds current = rewinds;
-            return new Span(current.visible(log.info()), current.visible(log.from(offset, limit)), log.compaction());
-        });
-    }
-
-    /**
-     * Visits the batches from {@code fromLsn} up to, but not including, {@code toLsn}, sorted by log and offset. It visits all that
-     * were appended before the call and are still live when it returns. The visitor may block.
-     */
-    public void eachBatch(long fromLsn, long toLsn, BiConsumer<LogInfo, BatchLocation> visitor) {
-        eachLiveBatch(fromLsn, toLsn, (log, _, batch) -> visitor.accept(log, batch));
-    }
-
-    /** Receives a batch, and the offsets that its log had when the batch was found. */
-    public interface BatchVisitor {
-        void visit(LogInfo log, LiveOffsets live, BatchLocation batch);
-    }
-
-    /** Like {@link #eachBatch}, for a visitor that looks at single records. */
-    public void eachLiveBatch(long fromLsn, long toLsn, BatchVisitor visitor) {
-        for (Iterator<LogState> logs = byId.storedInOrder(0); logs.hasNext(); ) {
-            LogState next = logs.next();
-            if (next.overlaps(fromLsn, toLsn)) {
-                Optional<LogInfo> _ = readStored(next.id, log -> {
-                    Rewinds times = rewinds;
-                    LogInfo info = times.visible(log.info());
-                    LiveOffsets live = log.live();
-                    log.visit(SearchKey.LSN, fromLsn, batch -> {
-                        if (batch.lsn < toLsn) {
-                            visitor.visit(info, live, times.visible(batch.batch()));
-                        }
-                        return batch.lsn < toLsn;
-                    });
-                    return info;
-                });
-            }
-        }
     }
 
     /** Looks at the batches of a log without a lock. Empty if the log does not exist. */
@@ -917,183 +785,6 @@ public final class LogStateMachine implements LogSeries.Logs {
         }
     }
 
-    /** Returns the number of index files. */
-    public int fileCount() {
-        return files.list.size() + images.layers.files().size();
-    }
-
-    /** Returns the number of batches whose locations are in the heap, where each takes about eight bytes. */
-    public long batchesInHeap() {
-        return batchesInHeap.get();
-    }
-
-    /** Returns the writer epoch of a log; none if the log does not exist. */
-    public long writerEpoch(long logId) {
-        LogState log = byId.get(logId);
-        return log == null ? Command.NO_EPOCH : log.writerEpoch();
-    }
-
-    /** Returns the policy of a log; none if the log does not exist. */
-    public LogPolicy policy(long logId) {
-        LogState log = byId.get(logId);
-        return log == null ? LogPolicy.NONE : log.policy();
-    }
-
-    /** Returns the retention settings of a log; no limits if the log does not exist. */
-    public LogSettings settings(long logId) {
-        LogState log = byId.get(logId);
-        return log == null ? LogSettings.KEEP_ALL : log.settings();
-    }
-
-    /** Returns what protocols have stored with a log, or with the topic whose partition 0 it is. */
-    public LogAttributes attributes(long logId) {
-        LogState log = byId.get(logId);
-        return log == null ? LogAttributes.NONE : LogAttributes.decode(log.attributes());
-    }
-
-    /** Returns {@link LogAttributes#compactionDeadlineMs} by the names of the logs that store one. Looks at every log. */
-    public Map<String, Long> compactionDeadlines() {
-        Map<String, Long> found = new LinkedHashMap<>();
-        byId.inOrder()
-                .forEachRemaining(log -> LogAttributes.compactionDeadlineMs(log.attributes())
-                        .ifPresent(lagMs -> found.put(log.name(), lagMs)));
-        return found;
-    }
-
-    /** Returns what a log expects next from a producer. Empty if the log does not exist or does not know the producer. */
-    public Optional<ProducerPosition> producer(long logId, long producerId) {
-        LogState log = byId.get(logId);
-        return log == null
-                ? Optional.empty()
-                : log.readProducers(producers -> Optional.ofNullable(producers.get(producerId))
-                        .map(known -> new ProducerPosition(known.epoch, known.nextSequence)));
-    }
-
-    /**
-     * Returns the offset below which no record of a log belongs to an open transaction. It never decreases, and lies between the start
-     * and the end of the log. Empty if the log does not exist.
-     */
-    public OptionalLong stableOffset(long logId) {
-        LogState log = byId.get(logId);
-        return log == null ? OptionalLong.empty() : OptionalLong.of(log.stableOffset());
-    }
-
-    /** Returns the producers that a log remembers, beginning with the one that was used least recently. */
-    public List<ProducerInfo> producers(long logId) {
-        LogState log = byId.get(logId);
-        return log == null
-                ? List.of()
-                : log.readProducers(producers -> producers.all().stream()
-                        .map(known -> new ProducerInfo(
-                                new ProducerEpoch(known.id, known.epoch),
-                                known.nextSequence,
-                                known.lastAppendMs() < 0 ? -1 : rewinds.visible(known.lastAppendMs())))
-                        .toList());
-    }
-
-    /** Returns the open transactions that a log has joined. An aborted one leaves this list at the moment its records are removed. */
-    public List<OpenTransaction> openTransactions(long logId) {
-        LogState log = byId.get(logId);
-        return log == null ? List.of() : log.openTransactions();
-    }
-
-    /** Returns one of the {@link #openTransactions}. */
-    public Optional<OpenTransaction> openTransaction(long logId, long producerId) {
-        return Optional.ofNullable(byId.get(logId)).map(log -> log.openTransaction(producerId));
-    }
-
-    /** Returns a transactional id, if it is known. */
-    public Optional<TransactionInfo> transaction(String id) {
-        return Optional.ofNullable(transactions.get(id)).map(known -> rewinds.visible(known));
-    }
-
-    /** Returns all transactional ids, sorted. */
-    public List<TransactionInfo> transactions() {
-        return transactions.all().stream().map(known -> rewinds.visible(known)).toList();
-    }
-
-    /**
-     * Returns the commands that abort the transactions that have timed out, and forget the ids that have been idle for {@code idleMs}.
-     */
-    public List<Command> transactionExpiry(long nowMs, long idleMs, int idsPerCommand) {
-        return transactions.expiry(nowMs, idleMs, idsPerCommand);
-    }
-
-    /** Returns a number that rises after each append to a compacted log, for {@code KeyChecks.Condition}. */
-    public long keyWriteCount() {
-        return keys.writes.count();
-    }
-
-    /** Returns the first append with an idempotency key, if a command with this time would find the key in use. */
-    public Optional<FirstAppend> firstAppend(KeyChecks.Idempotency key, long nowMs) {
-        return keys.idempotency.inUse(key, Math.max(lastTimestampMs, rewinds.stored(nowMs)));
-    }
-
-    /** Returns the internal log that holds a {@link FirstAppend} for each idempotency key. Empty while these keys are few. */
-    public Optional<LogInfo> idempotencyLog() {
-        long logId = keys.idempotency.logId();
-        return logId == 0 ? Optional.empty() : describe(logId);
-    }
-
-    /**
-     * Returns up to {@code limit} first appends, which must become the records of {@link #idempotencyLog} from its end offset on. Empty
-     * while few are due. New idempotency keys are refused if too many are due.
-     */
-    public List<FirstAppend> firstAppendsToStore(long endOffset, int limit) {
-        return keys.idempotency.toStore(endOffset, limit);
-    }
-
-    /** Returns the ids of all logs, in ascending order. */
-    public List<Long> ids() {
-        List<Long> ids = new ArrayList<>();
-        byId.inOrder().forEachRemaining(log -> ids.add(log.id));
-        return ids;
-    }
-
-    /**
-     * Returns the commands that trim and seal the logs as their settings require at a time, each for up to {@code logsPerCommand}
-     * logs. Unlike those of {@link #due}, they have no effect on a log whose settings are changed before they are applied.
-     */
-    public List<Command> expiry(long nowMs, int logsPerCommand) {
-        List<Retain.Due> due = dueLogs(nowMs);
-        List<Command> commands = new ArrayList<>();
-        for (int from = 0; from < due.size(); from += logsPerCommand) {
-            List<Retain.Due> part = due.subList(from, (int) Math.min(due.size(), (long) from + logsPerCommand));
-            commands.add(
-                    version >= StateVersion.INDEX_FILES
-                            ? new Retain(nowMs, part)
-                            : new Expire(
-                                    nowMs, part.stream().map(Retain.Due::logId).toList()));
-        }
-        return commands;
-    }
-
-    /** Reads files only for the logs that have something to trim. */
-    List<Retain.Due> dueLogs(long nowMs) {
-        Rewinds times = rewinds;
-        List<Retain.Due> due = new ArrayList<>();
-        for (long id : retention.search(nowMs, times, log -> log.retentionDueMs(times))) {
-            Retain.Due found;
-            try {
-                found = read(
-                                id,
-                                log -> new Retain.Due(
-                                        id,
-                                        log.offsetWithinLimits(nowMs, times, retentionSkipsGaps()),
-                                        cutoffMs(log.settings(), nowMs, times),
-                                        log.settings().maxBytes()))
-                        .orElse(null);
-            } catch (UncheckedIOException e) {
-                found = new Retain.Due(id, 0, 0, 0); // the maintenance reports the file, and the other logs go on
-            }
-            LogState log = byId.get(id);
-            if (found != null && log != null && (isDue(log, found) || log.dueToBeSealed(nowMs, times))) {
-                due.add(found);
-            }
-        }
-        return due;
-    }
-
     /**
      * Returns whether the limits on records and bytes look past removed offsets, which aborts make necessary. Before version 3, every
      * member must trim exactly as the earlier releases do.
@@ -1102,98 +793,9 @@ public final class LogStateMachine implements LogSeries.Logs {
         return version >= StateVersion.INDEX_FILES;
     }
 
-    private boolean isDue(LogState log, Retain.Due due) {
-        return log.dueOffset(due.beforeOffset(), retentionSkipsGaps())
-                > log.info().startOffset();
-    }
-
     /** Returns the stored time below which batches are too old, or 0 if their age has no limit. */
     static long cutoffMs(LogSettings settings, long nowMs, Rewinds rewinds) {
         return settings.maxAgeMs() > 0 ? rewinds.stored(nowMs - settings.maxAgeMs()) : 0;
-    }
-
-    /** Returns the ids of the logs that are to be compacted at a time. */
-    public List<Long> dueToBeCompacted(long nowMs) {
-        return compactions.search(nowMs, rewinds, log -> log.compactionDueMs(nowMs)).stream()
-                .filter(logId -> isCompactablePartDue(logId, nowMs))
-                .toList();
-    }
-
-    /** Without this check, records that may not be compacted yet would cause one useless compaction after the other. */
-    private boolean isCompactablePartDue(long logId, long nowMs) {
-        try {
-            long compactable = scheduledCompactionEnd(logId, nowMs);
-            return read(logId, log -> {
-                        long start = log.info().startOffset();
-                        long end = Math.max(start, compactable);
-                        return log.compaction().within(start, end).isDue(start, end, nowMs);
-                    })
-                    .orElse(false);
-        } catch (UncheckedIOException e) {
-            return false; // the maintenance reports the file, and the other logs go on
-        }
-    }
-
-    /** Returns the offset at which a compaction must stop because of the lag or an open transaction; 0 if the log does not exist. */
-    public long compactableEnd(long logId, long nowMs) {
-        return endBeforeLag(logId, nowMs, policy(logId).minCompactionLagMs());
-    }
-
-    /** Like {@link #compactableEnd}, for a compaction that nobody has asked for. It leaves out the newest records of a numbered log. */
-    public long scheduledCompactionEnd(long logId, long nowMs) {
-        LogPolicy policy = policy(logId);
-        boolean numbered = describe(logId)
-                .filter(log -> LogName.partitionNumber(log.name()) >= 0)
-                .isPresent();
-        return numbered && policy.minCompactionLagMs() == 0
-                ? endBeforeLag(logId, nowMs, Math.min(LogSeries.COMPACTION_LAG_MS, policy.effectiveKeepDeletesMs()))
-                : compactableEnd(logId, nowMs);
-    }
-
-    private long endBeforeLag(long logId, long nowMs, long lagMs) {
-        long stable = stableOffset(logId).orElse(0);
-        return lagMs == 0
-                ? stable
-                : Math.min(stable, offsetAt(logId, nowMs - lagMs + 1).orElse(0L));
-    }
-
-    /** Returns the lowest LSN that any log needs for its records, or {@link #NEEDS_NONE}. The WAL may be trimmed below it. */
-    public long neededLsn() {
-        return needed.lowest();
-    }
-
-    /** Returns the name of the log that needs {@link #neededLsn}, if any log has records. */
-    public Optional<String> oldestLog() {
-        return needed.oldest().map(LogState::name);
-    }
-
-    /**
-     * Returns the commands that the settings of the logs require at a time: trims, and seals of idle logs. Changes
-     * nothing; the caller submits the commands like any others.
-     */
-    public List<Command> due(long nowMs) {
-        var commands = new ArrayList<Command>();
-        for (Retain.Due due : dueLogs(nowMs)) {
-            LogState log = byId.get(due.logId());
-            if (log == null) {
-                continue;
-            }
-            LogInfo info = log.info();
-            long before = log.dueOffset(due.beforeOffset(), retentionSkipsGaps());
-            if (before > info.startOffset()) {
-                commands.add(new Trim(info.name(), info.id(), before));
-            }
-            if (log.dueToBeSealed(nowMs, rewinds)) {
-                commands.add(new Seal(info.name(), info.id()));
-            }
-        }
-        return commands;
-    }
-
-    /** Returns whether a log must be sealed at a time according to its current state. False if the log does not exist. */
-    public boolean isDueToBeSealed(long logId, long nowMs) {
-        LogState log = byId.get(logId);
-        return log != null && log.dueToBeSealed(nowMs, rewinds.at(lastTimestampMs, nowMs));
     }
 
     /** Writes an image of the state. Must not run at the same time as {@link #apply}. Does not close the stream. */
@@ -1206,13 +808,13 @@ public final class LogStateMachine implements LogSeries.Logs {
     /** Captures the state for an image, without copying any log. Must not run at the same time as {@link #apply}. */
     public synchronized ImageCapture capture() {
         if (lacksLayers) {
-            throw new IllegalStateException("this index has no directory for its files");
+            throw new IllegalStateException("this state has no directory for its files");
         }
         IndexFiles pinned = pinFiles();
         var header =
                 new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn, List.of());
         var tables = new Image.Tables(transactions.all(), archive.save(), keys.encode(), access.startingWith(""));
-        return images.capture(byId, header, pinned, neededLsn(), tables);
+        return images.capture(byId, header, pinned, batches().neededLsn(), tables);
     }
 
     /** Returns the names of the index files that an image needs. Reads only its beginning, and does not verify its checksum. */
@@ -1230,32 +832,32 @@ public final class LogStateMachine implements LogSeries.Logs {
      * @throws MalformedException if any byte of the image is wrong or missing
      */
     public static LogStateMachine load(InputStream source) throws IOException, MalformedException {
-        LogStateMachine index = new LogStateMachine();
+        LogStateMachine state = new LogStateMachine();
         var inImage = new LogIds();
         Image.Header header = ImageReader.read(
                 source,
-                index.transactions::put,
-                index.archive::restore,
-                index.keys::restore,
-                index.access::change,
+                state.transactions::put,
+                state.archive::restore,
+                state.keys::restore,
+                state.access::change,
                 (id, log) -> {
                     inImage.add(id);
-                    index.restore(log);
+                    state.restore(log);
                 });
         if (!header.layers().isEmpty()) {
-            index.images.layers.restore(header.layers(), inImage);
-            index.lacksLayers = true;
+            state.images.layers.restore(header.layers(), inImage);
+            state.lacksLayers = true;
         }
-        index.files = new IndexFiles(null, header.files(), header.filedLsn());
-        index.version = header.version();
-        index.nextLogId = header.nextLogId();
-        index.lastTimestampMs = header.lastTimestampMs();
-        index.rewinds = header.rewinds();
-        index.updateCatalogVersion();
-        if (!index.lacksLayers) {
-            index.checkLoaded();
+        state.files = new IndexFiles(null, header.files(), header.filedLsn());
+        state.version = header.version();
+        state.nextLogId = header.nextLogId();
+        state.lastTimestampMs = header.lastTimestampMs();
+        state.rewinds = header.rewinds();
+        state.updateCatalogVersion();
+        if (!state.lacksLayers) {
+            state.checkLoaded();
         }
-        return index;
+        return state;
     }
 
     private void checkLoaded() {

@@ -71,19 +71,19 @@ public final class PagePlanner {
 
     /** Returns the next command, which must be applied before the next call. Empty if nothing is due. */
     public Optional<Command> next(ExtentReader reader, long nowMs) {
-        LogStateMachine index = reader.index();
-        if (index.version() < StateVersion.ARCHIVE_PAGES) {
+        LogStateMachine state = reader.state();
+        if (state.version() < StateVersion.ARCHIVE_PAGES) {
             return Optional.empty();
         }
         int limit = Threshold.HEAP_EXTENTS.or(
-                Math.clamp(heapExtents / Math.max(1, index.size()), LEAST_IN_HEAP, MOST_IN_HEAP));
+                Math.clamp(heapExtents / Math.max(1, state.logs().size()), LEAST_IN_HEAP, MOST_IN_HEAP));
         if (Math.abs(nowMs - retriedMs) >= RETRY_MS) {
             retriedMs = nowMs;
             unreadable.clear();
             failure = Optional.empty();
         }
         if (due.isEmpty()) {
-            due.addAll(index.archive().dueForPaging(nowMs, extents -> hasTooMany(extents, limit)));
+            due.addAll(state.archive().dueForPaging(nowMs, extents -> hasTooMany(extents, limit)));
         }
         var command = new Changes();
         droppedFirst = !droppedFirst; // so that neither kind of work can starve the other
@@ -93,7 +93,7 @@ public final class PagePlanner {
         while (!due.isEmpty() && !command.isFull()) {
             long logId = due.remove();
             command.attempt(() -> splitFirst(reader, logId, nowMs, command));
-            Extents extents = index.archive().extents(logId);
+            Extents extents = state.archive().extents(logId);
             if (hasTooMany(extents, limit)) {
                 for (List<ArchivedRange> group : groups(pageable(extents))) {
                     command.attempt(() -> command.add(write(reader, group)));
@@ -183,7 +183,7 @@ public final class PagePlanner {
     // ---- out of pages
 
     private void splitDropped(ExtentReader reader, Changes command) {
-        for (PagedExtents dropped : reader.index().archive().pages.dropped(MOST_CHANGES, unreadable)) {
+        for (PagedExtents dropped : reader.state().archive().pages.dropped(MOST_CHANGES, unreadable)) {
             command.attempt(() -> command.add(PageChange.Split.of(
                     dropped, read(reader, dropped), 0, Math.min(dropped.count(), pageExtents / 2))));
         }
@@ -191,7 +191,7 @@ public final class PagePlanner {
 
     /** Brings the extent in which a log starts, or will start after its retention, into the heap. */
     private static void splitFirst(ExtentReader reader, long logId, long nowMs, Changes command) throws IOException {
-        ArchiveIndex archive = reader.index().archive();
+        ArchiveIndex archive = reader.state().archive();
         ArchiveIndex.ExpiringExtent first = archive.firstToSplit(logId, nowMs).orElse(null);
         if (first == null || !(first.range() instanceof PagedExtents paged)) {
             return;
@@ -221,7 +221,7 @@ public final class PagePlanner {
         Set<PagedExtents> seen = new HashSet<>();
         for (Extent extent : extents) {
             List<ArchivedRange> ranges =
-                    reader.index().archive().extents(extent.logId()).from(extent.fromOffset());
+                    reader.state().archive().extents(extent.logId()).from(extent.fromOffset());
             if (!command.isFull()
                     && !ranges.isEmpty()
                     && ranges.getFirst() instanceof PagedExtents paged

@@ -13,7 +13,7 @@ import java.util.function.LongPredicate;
 
 /** Reads the state of queues. Does no I/O. Thread-safe. */
 public final class Queues {
-    private final LogStateMachine index;
+    private final LogStateMachine state;
 
     /**
      * What a take would find.
@@ -32,12 +32,12 @@ public final class Queues {
     /** Jobs of one queue that are to become dead letters. */
     public record Dead(long logId, String queue, QueueSettings settings, List<JobRange> ranges) {}
 
-    public Queues(LogStateMachine index) {
-        this.index = index;
+    Queues(LogStateMachine state) {
+        this.state = state;
     }
 
     private <T> Optional<T> read(long logId, String name, BiFunction<LogState, JobQueue, T> reader) {
-        LogState log = index.byId.get(logId);
+        LogState log = state.byId.get(logId);
         if (log == null) {
             return Optional.empty();
         }
@@ -93,7 +93,7 @@ public final class Queues {
     /** Returns the queues with a lock that expires, or has expired, at a time that passes a test. Looks at every log. */
     public List<Id> withLocks(LongPredicate expiryMs) {
         List<Id> found = new ArrayList<>();
-        index.byId.inOrder().forEachRemaining(log -> {
+        state.byId.inOrder().forEachRemaining(log -> {
             synchronized (log) {
                 log.queues().forEach((name, queue) -> {
                     if (queue.hasLock(expiryMs)) {
@@ -107,17 +107,17 @@ public final class Queues {
 
     /** Returns whether any queue has an unfinished job that was delivered. */
     public boolean hasJobs() {
-        return index.heapUsage().jobs().count() > 0;
+        return state.heapUsage().jobs().count() > 0;
     }
 
     /** Returns up to {@code limit} ranges of each queue that has dead jobs. Does not look at the other logs. */
     public List<Dead> dead(long nowMs, int limit) {
         List<Dead> found = new ArrayList<>();
-        if (index.heapUsage().cursors().count() == 0) {
+        if (state.heapUsage().cursors().count() == 0) {
             return found;
         }
-        for (long logId : index.deadLetters.search(nowMs, index.rewinds(), LogState::deadLetterDueMs)) {
-            LogState log = index.byId.get(logId);
+        for (long logId : state.deadLetters.search(nowMs, state.rewinds(), LogState::deadLetterDueMs)) {
+            LogState log = state.byId.get(logId);
             if (log != null) {
                 synchronized (log) {
                     log.queues()

@@ -19,16 +19,16 @@ import java.util.function.ObjIntConsumer;
 
 /** Applies the commands that change all logs of a {@link LogSeries}, or none. Used by the applying thread. */
 final class SeriesCommands {
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final TopicCommands topics;
 
-    SeriesCommands(LogStateMachine index, TopicCommands topics) {
-        this.index = index;
+    SeriesCommands(LogStateMachine state, TopicCommands topics) {
+        this.state = state;
         this.topics = topics;
     }
 
     Result create(Command.CreateSeries create) {
-        LogState plain = index.log(create.name());
+        LogState plain = state.log(create.name());
         if (plain != null) {
             return LogStateMachine.exists(plain);
         }
@@ -41,7 +41,7 @@ final class SeriesCommands {
             log.configure(create.settings());
             if (number == 0) {
                 log.setAttributes(create.attributes());
-                if (index.topics().areStored()) {
+                if (state.topics().areStored()) {
                     log.setTopic(
                             new TopicState(true, List.of(create.count()), create.settings(), 0, Set.of(), Map.of()));
                 }
@@ -56,7 +56,7 @@ final class SeriesCommands {
                 old,
                 logs -> topics.refuseGrowth(logs.getFirst(), grow.newCount()).orElseGet(() -> {
                     LogState first = logs.getFirst();
-                    boolean stored = index.topics().areStored();
+                    boolean stored = state.topics().areStored();
                     Map<Setting, Long> settings = topics.settingsOfNew(first, logs);
                     long epoch = stored ? topics.writerEpoch(logs) : Command.NO_EPOCH;
                     Result result = add(grown, old.count(), grow.timestampMs(), (log, _) -> {
@@ -78,18 +78,18 @@ final class SeriesCommands {
         }
         // Includes the number after the last one, because such a log would become a part of the series.
         for (int number = from; number <= series.count(); number++) {
-            LogState existing = index.log(series.logName(number));
+            LogState existing = state.log(series.logName(number));
             if (existing != null) {
                 return LogStateMachine.exists(existing);
             }
         }
         List<LogState> logs = new ArrayList<>();
         for (int number = from; number < series.count(); number++) {
-            logs.add(index.newLog(series.logName(number), timestampMs));
+            logs.add(state.newLog(series.logName(number), timestampMs));
             setUp.accept(logs.getLast(), number);
         }
-        logs.reversed().forEach(index::publish); // a concurrent reader that finds the first log finds all of them
-        return LogStateMachine.done(Objects.requireNonNull(index.log(series.logName(0))));
+        logs.reversed().forEach(state::publish); // a concurrent reader that finds the first log finds all of them
+        return LogStateMachine.done(Objects.requireNonNull(state.log(series.logName(0))));
     }
 
     Result configure(Command.ConfigureSeries configure) {
@@ -101,7 +101,7 @@ final class SeriesCommands {
                 }
             }
             logs.forEach(log -> forChange(log).configure(configure.changes()));
-            if (configure.series().count() > 0 && index.topics().areStored()) {
+            if (configure.series().count() > 0 && state.topics().areStored()) {
                 topics.store(logs.getFirst(), logs.getFirst().topic().withSettings(configure.changes()));
             }
             String attributes = configure.attributes();
@@ -116,25 +116,25 @@ final class SeriesCommands {
         return withLogs(series, logs -> {
             LogState first = logs.getFirst();
             if (series.count() == 0) {
-                return index.deleteAlone(first);
+                return state.deleteAlone(first);
             }
             Result deleted = LogStateMachine.done(first);
-            logs.forEach(log -> index.delete(forChange(log)));
+            logs.forEach(log -> state.delete(forChange(log)));
             return deleted;
         });
     }
 
     private LogState forChange(LogState log) {
-        return Objects.requireNonNull(index.byId.forChange(log.id));
+        return Objects.requireNonNull(state.byId.forChange(log.id));
     }
 
     Result withLogs(LogSeries series, Function<List<LogState>, Result> change) {
-        return index.withLog(series.logName(0), series.firstLogId(), first -> {
+        return state.withLog(series.logName(0), series.firstLogId(), first -> {
             if (series.count() == 0) {
                 return change.apply(List.of(first));
             }
             List<LogState> logs = new ArrayList<>();
-            for (LogState log = first; log != null; log = index.log(series.logName(logs.size()))) {
+            for (LogState log = first; log != null; log = state.log(series.logName(logs.size()))) {
                 logs.add(log);
             }
             return logs.size() == series.count()

@@ -21,7 +21,7 @@ final class StateCheck {
     /** The references to further packs and pages are not added up, because the heap may be nearly full. */
     private static final int MOST_COUNTED = 10_000;
 
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final Violations violations;
     private final boolean unpacks;
     private final Set<LogState> withRemovals;
@@ -35,31 +35,31 @@ final class StateCheck {
     private long openTransactions;
 
     /** @param unpacks whether to decode packed producers in order to check them. They stay packed in any case */
-    StateCheck(LogStateMachine index, Violations violations, boolean unpacks) {
-        this.index = index;
+    StateCheck(LogStateMachine state, Violations violations, boolean unpacks) {
+        this.state = state;
         this.violations = violations;
         this.unpacks = unpacks;
-        this.withRemovals = new HashSet<>(index.withRemovals);
+        this.withRemovals = new HashSet<>(state.withRemovals);
     }
 
     void run() {
         violations.in("the logs", _ -> checkLogs());
         violations.in(
-                "the names of logs", _ -> index.byName.checkInvariants(violations, index.byId, index.namedLogs()));
-        violations.in("the needed entries", _ -> index.needed.checkInvariants(violations));
-        violations.in("the index files", _ -> index.files().checkInvariants(violations));
-        violations.in("the transactional ids", _ -> index.transactions.checkInvariants(violations, openTransactions));
+                "the names of logs", _ -> state.byName.checkInvariants(violations, state.byId, state.logs().namedLogs()));
+        violations.in("the needed entries", _ -> state.needed.checkInvariants(violations));
+        violations.in("the index files", _ -> state.files().checkInvariants(violations));
+        violations.in("the transactional ids", _ -> state.transactions.checkInvariants(violations, openTransactions));
         violations.in("the archive", _ -> checkArchive());
-        violations.in("the keys", _ -> index.keys.checkInvariants(violations));
-        violations.in("the users and ACLs", _ -> index.access().checkInvariants(violations));
-        violations.in("the heap's meter", _ -> index.byId.heap.checkInvariants(violations));
+        violations.in("the keys", _ -> state.keys.checkInvariants(violations));
+        violations.in("the users and ACLs", _ -> state.access().checkInvariants(violations));
+        violations.in("the heap's meter", _ -> state.byId.heap.checkInvariants(violations));
     }
 
     private void checkLogs() {
-        index.byId.storedInOrder(0).forEachRemaining(log -> violations.in(log, this::checkLog));
-        violations.checkEqual(index.byId.size(), logs, "the logs are counted");
-        violations.checkEqual(index.deletedLogs().size(), deletedLogs, "the deleted logs are listed");
-        violations.checkEqual(index.batchesInHeap(), batches, "the batches in the heap are counted");
+        state.byId.storedInOrder(0).forEachRemaining(log -> violations.in(log, this::checkLog));
+        violations.checkEqual(state.byId.size(), logs, "the logs are counted");
+        violations.checkEqual(state.deletedLogs().size(), deletedLogs, "the deleted logs are listed");
+        violations.checkEqual(state.batches().inHeap(), batches, "the batches in the heap are counted");
     }
 
     private void checkLog(LogState log) {
@@ -67,10 +67,10 @@ final class StateCheck {
         deletedLogs += log.deleted ? 1 : 0;
         batches += log.batchesInHeap();
         openTransactions += log.openTransactions().size();
-        index.checkBounds(log, violations);
-        log.checkInvariants(violations, index.files(), unpacks);
-        index.needed.checkInvariants(violations, log);
-        index.topics().checkInvariants(violations, log);
+        state.checkBounds(log, violations);
+        log.checkInvariants(violations, state.files(), unpacks);
+        state.needed.checkInvariants(violations, log);
+        state.topics().checkInvariants(violations, log);
         violations.check(
                 !log.hasPendingRemovals() || withRemovals.contains(log), "the maintenance knows each pending removal");
         for (ArchivedRange range : log.archived().list()) {
@@ -83,7 +83,7 @@ final class StateCheck {
     }
 
     private void checkExtent(Extent extent, long live) {
-        PackUsage usage = index.archive().pack(extent.pack()).orElse(null);
+        PackUsage usage = state.archive().pack(extent.pack()).orElse(null);
         violations.check(
                 usage != null
                         && extent.position() + extent.length() <= usage.pack().bytes(),
@@ -94,7 +94,7 @@ final class StateCheck {
     }
 
     private void checkPage(PagedExtents paged) {
-        LogState log = index.byId.get(index.archive().pages.logId);
+        LogState log = state.byId.get(state.archive().pages.logId);
         violations.check(
                 log != null && paged.page() < log.endOffset() && log.hasRecord(paged.page()),
                 "the page of paged extents exists");
@@ -104,10 +104,10 @@ final class StateCheck {
     }
 
     private void checkArchive() {
-        ArchiveIndex archive = index.archive();
+        ArchiveIndex archive = state.archive();
         archive.table.checkInvariants(violations);
         archive.pages.dropped(Integer.MAX_VALUE, Set.of()).forEach(this::checkPage);
-        LogState log = index.byId.get(archive.pages.logId);
+        LogState log = state.byId.get(archive.pages.logId);
         if (log != null && pages.size() < MOST_COUNTED) {
             violations.check(log.name().equals(LogName.ARCHIVE_PAGES), "the pages are in their internal log");
             long stored = log.endOffset()

@@ -22,17 +22,17 @@ import org.jspecify.annotations.Nullable;
  * StateVersion#STORED_TOPICS}. Used by the applying thread.
  */
 final class TopicCommands {
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final Topics topics;
 
-    TopicCommands(LogStateMachine index) {
-        this.index = index;
-        this.topics = index.topics();
+    TopicCommands(LogStateMachine state) {
+        this.state = state;
+        this.topics = state.topics();
     }
 
     /** Stores the guessed topics. Runs once, just before the version rises. */
     void adopt() {
-        index.byId.inOrder().forEachRemaining(first -> {
+        state.byId.inOrder().forEachRemaining(first -> {
             if (LogName.partitionNumber(first.name()) == 0) {
                 String name = LogName.parent(first.name());
                 store(first, topics.guess.atSwitch(name, first));
@@ -45,7 +45,7 @@ final class TopicCommands {
 
     void store(LogState first, TopicState topic) {
         if (!topic.equals(first.topic())) {
-            index.byId.beforeChange(first);
+            state.byId.beforeChange(first);
             first.setTopic(topic);
         }
     }
@@ -121,7 +121,7 @@ final class TopicCommands {
     void publish(LogState log) {
         LogState first = topics.areStored() && LogName.partitionNumber(log.name()) == 0 ? log : firstBefore(log.name());
         if (first == null) {
-            index.publish(log);
+            state.publish(log);
             wakeReaders(log);
             return;
         }
@@ -132,16 +132,16 @@ final class TopicCommands {
         }
         String name = LogName.parent(log.name());
         int count = LogName.partitionNumber(log.name()) + 1;
-        for (LogState next; count < LogSeries.MAX_LOGS && (next = index.log(name + "/" + count)) != null; count++) {
+        for (LogState next; count < LogSeries.MAX_LOGS && (next = state.log(name + "/" + count)) != null; count++) {
             addCursors(first, next);
             raise(next, first.topic().writerEpoch());
-            index.keys.writes.forget(); // its earlier writes were not recorded for the topic
+            state.keys.writes.forget(); // its earlier writes were not recorded for the topic
         }
         if (first.equals(log)) {
             log.setTopic(log.topic().withPartitions(count));
-            index.publish(log);
+            state.publish(log);
         } else {
-            index.publish(log);
+            state.publish(log);
             store(first, first.topic().withPartitions(count));
         }
     }
@@ -150,7 +150,7 @@ final class TopicCommands {
     void wakeReaders(LogState added) {
         LogState first = LogName.partitionNumber(added.name()) < 1 ? null : topics.first(LogName.parent(added.name()));
         if (first != null) {
-            index.byId.changed.add(first);
+            state.byId.changed.add(first);
         }
     }
 
@@ -167,15 +167,15 @@ final class TopicCommands {
     private void addCursors(LogState first, LogState log) {
         TopicState topic = first.topic();
         for (String cursor : new TreeSet<>(topic.cursors())) {
-            index.byId.beforeChange(log);
+            state.byId.beforeChange(log);
             if (!log.cursors().containsKey(cursor) && !log.commitCursor(cursor, log.startOffset())) {
                 store(first, first.topic().without(cursor));
             }
         }
         new TreeMap<>(topic.queues()).forEach((queue, settings) -> {
             if (!log.queues().containsKey(queue)) {
-                index.byId.beforeChange(log);
-                if (index.queues.configure(new QueueRequest.Configure(log.id, queue, settings, 0), index.timeMs())
+                state.byId.beforeChange(log);
+                if (state.queues.configure(new QueueRequest.Configure(log.id, queue, settings, 0), state.timeMs())
                         != null) {
                     store(first, first.topic().without(queue));
                 }
@@ -198,7 +198,7 @@ final class TopicCommands {
         LogState first = topics.firstOf(log);
         if (first != null && !first.equals(log)) {
             store(first, first.topic().withPartitions(LogName.partitionNumber(log.name())));
-            index.keys.writes.forget();
+            state.keys.writes.forget();
         }
     }
 
@@ -240,8 +240,8 @@ final class TopicCommands {
 
     private void raise(LogState log, long epoch) {
         if (epoch > log.writerEpoch()) {
-            index.byId.beforeChange(log);
-            Result _ = index.fence(log, epoch);
+            state.byId.beforeChange(log);
+            Result _ = state.fence(log, epoch);
         }
     }
 

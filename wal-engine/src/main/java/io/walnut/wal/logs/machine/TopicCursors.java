@@ -16,13 +16,13 @@ import org.jspecify.annotations.Nullable;
 
 /** Creates, changes and removes the cursors and queues of a topic, in all partitions or none. Used by the applying thread. */
 final class TopicCursors {
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final Topics topics;
     private final TopicCommands entries;
 
-    TopicCursors(LogStateMachine index, TopicCommands entries) {
-        this.index = index;
-        this.topics = index.topics();
+    TopicCursors(LogStateMachine state, TopicCommands entries) {
+        this.state = state;
+        this.topics = state.topics();
         this.entries = entries;
     }
 
@@ -38,7 +38,7 @@ final class TopicCursors {
                     .orElseThrow();
         }
         for (LogState log : partitions) {
-            index.byId.beforeChange(log);
+            state.byId.beforeChange(log);
             Result refused = QueueCommands.refuseQueue(log, queue, command.timestampMs());
             if (refused != null) {
                 return refused;
@@ -48,7 +48,7 @@ final class TopicCursors {
             long start = number < command.startOffsets().size()
                     ? command.startOffsets().get(number)
                     : 0;
-            Result _ = index.queues.configure(
+            Result _ = state.queues.configure(
                     new QueueRequest.Configure(partitions.get(number).id, queue, command.settings(), start),
                     command.timestampMs());
         }
@@ -77,11 +77,11 @@ final class TopicCursors {
                 moves.add(new Command.CursorMove(log.id, cursor, Command.ANY_OFFSET, offset, Command.NO_EPOCH));
             }
         }
-        Result refused = index.cursors.move(moves, nowMs);
+        Result refused = state.cursors.move(moves, nowMs);
         if (refused != null) {
             return refused;
         }
-        resets.forEach(reset -> index.queues.reset(reset, nowMs));
+        resets.forEach(reset -> state.queues.reset(reset, nowMs));
         entries.store(
                 first, removes ? first.topic().without(cursor) : first.topic().withCursor(cursor));
         return LogStateMachine.done(first);
@@ -100,7 +100,7 @@ final class TopicCursors {
         String name = LogName.parent(first.name());
         // From the end, so that a program that goes through the partitions in order causes one lookup for each.
         for (int number = first.topic().partitions() - 1; number > 0; number--) {
-            QueueSettings other = settings(Objects.requireNonNull(index.log(name + "/" + number)), queue);
+            QueueSettings other = settings(Objects.requireNonNull(state.log(name + "/" + number)), queue);
             if (isNew ? other == null : !settings.equals(other)) {
                 return;
             }
@@ -115,7 +115,7 @@ final class TopicCursors {
 
     /** Notes that a cursor may have been removed from one log. The other partitions keep it as their own. */
     void removed(long logId, String cursor) {
-        LogState log = index.byId.get(logId);
+        LogState log = state.byId.get(logId);
         LogState first = log == null || log.cursors().containsKey(cursor) ? null : topics.firstOf(log);
         if (first != null) {
             entries.store(first, first.topic().without(cursor));

@@ -25,15 +25,15 @@ final class TopicGuess {
 
     private record Count(long catalogVersion, int partitions) {}
 
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final Map<String, Count> large = new ConcurrentHashMap<>();
 
-    TopicGuess(LogStateMachine index) {
-        this.index = index;
+    TopicGuess(LogStateMachine state) {
+        this.state = state;
     }
 
     int count(String name) {
-        long version = index.catalogVersion();
+        long version = state.logs().catalogVersion();
         int count = probe(name, SMALL);
         if (count < SMALL) {
             return count;
@@ -51,7 +51,7 @@ final class TopicGuess {
 
     private int probe(String name, int limit) {
         int count = 0;
-        while (count < limit && index.log(name + "/" + count) != null) {
+        while (count < limit && state.log(name + "/" + count) != null) {
             count++;
         }
         return count;
@@ -63,7 +63,7 @@ final class TopicGuess {
                 name,
                 first,
                 Math.max(1, count(name)),
-                index.creationRequest(first.id).isEmpty());
+                state.logs().creationRequest(first.id).isEmpty());
     }
 
     /** Gives the same result on every member. */
@@ -76,7 +76,7 @@ final class TopicGuess {
         for (var queue : queues.entrySet()) {
             // A queue that ends at an earlier size has missed a growth. Any other was meant for single partitions.
             long covered = IntStream.range(0, topic.partitions())
-                    .mapToObj(number -> index.log(name + "/" + number))
+                    .mapToObj(number -> state.log(name + "/" + number))
                     .takeWhile(log -> log != null && log.queues().containsKey(queue.getKey()))
                     .count();
             if (covered == topic.partitions()
@@ -101,7 +101,7 @@ final class TopicGuess {
 
     private boolean haveAdjacentIds(String name, LogState first, int count) {
         return IntStream.range(1, count).allMatch(number -> {
-            LogState log = index.log(name + "/" + number);
+            LogState log = state.log(name + "/" + number);
             return log != null && log.id == first.id + number;
         });
     }
@@ -126,7 +126,7 @@ final class TopicGuess {
     }
 
     private long createdMs(String name, int number) {
-        LogState log = index.log(name + "/" + number);
+        LogState log = state.log(name + "/" + number);
         return log == null ? -1 : log.createdMs;
     }
 }

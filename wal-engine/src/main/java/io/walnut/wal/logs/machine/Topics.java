@@ -19,17 +19,17 @@ import org.jspecify.annotations.Nullable;
  * is also a log {@code NAME}. Before {@link StateVersion#STORED_TOPICS}, the answers come from {@link TopicGuess}. Does no I/O. Thread-safe.
  */
 public final class Topics {
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     final TopicGuess guess;
 
-    Topics(LogStateMachine index) {
-        this.index = index;
-        this.guess = new TopicGuess(index);
+    Topics(LogStateMachine state) {
+        this.state = state;
+        this.guess = new TopicGuess(state);
     }
 
     /** Returns whether the state stores its topics. */
     public boolean areStored() {
-        return index.version() >= StateVersion.STORED_TOPICS;
+        return state.version() >= StateVersion.STORED_TOPICS;
     }
 
     public Optional<TopicInfo> find(String name) {
@@ -54,7 +54,7 @@ public final class Topics {
      * logs, and passes the name of the last one to {@code next} unless there are no more.
      */
     public List<TopicInfo> preview(String after, int limit, Consumer<String> next) {
-        List<LogState> logs = index.byName.list("", after, limit);
+        List<LogState> logs = state.byName.list("", after, limit);
         if (logs.size() == limit) {
             next.accept(logs.getLast().name());
         }
@@ -78,14 +78,14 @@ public final class Topics {
 
     @Nullable
     LogState first(String name) {
-        return index.log(name + "/0");
+        return state.log(name + "/0");
     }
 
     /** Returns the partitions of a stored topic. For the applying thread. */
     List<LogState> partitionsOf(LogState first) {
         String name = LogName.parent(first.name());
         return IntStream.range(0, first.topic().partitions())
-                .mapToObj(number -> Objects.requireNonNull(index.log(name + "/" + number)))
+                .mapToObj(number -> Objects.requireNonNull(state.log(name + "/" + number)))
                 .toList();
     }
 
@@ -97,7 +97,7 @@ public final class Topics {
         }
         String name = LogName.parent(log.name());
         for (int number = 0; number <= Math.min(topic.partitions(), LogSeries.MAX_LOGS - 1); number++) {
-            LogState partition = index.log(name + "/" + number);
+            LogState partition = state.log(name + "/" + number);
             violations.check(
                     (partition != null) == (number < topic.partitions()), "a topic ends at its first missing number");
             if (partition != null) {

@@ -47,15 +47,15 @@ final class TransactionTable {
     private static final int ID_BYTES = 180;
     private static final int LOG_BYTES = 28;
 
-    private static final Result DONE = new Result.Appends(List.of());
+    private static final Result DONE = Result.applied();
 
-    private final LogStateMachine index;
+    private final LogStateMachine state;
     private final Map<String, TransactionInfo> byId = new ConcurrentSkipListMap<>();
     private final Map<Long, TransactionInfo> byProducer = new ConcurrentHashMap<>();
     private final AtomicLong heapBytes = new AtomicLong();
 
-    TransactionTable(LogStateMachine index) {
-        this.index = index;
+    TransactionTable(LogStateMachine state) {
+        this.state = state;
     }
 
     Result init(Command.InitTransactions init, long nowMs) {
@@ -101,7 +101,7 @@ final class TransactionTable {
         return withCurrent(join.id(), join.producer(), known -> {
             Set<Long> added = new LinkedHashSet<>();
             for (long logId : join.logIds()) {
-                LogState log = index.byId.get(logId);
+                LogState log = state.byId.get(logId);
                 if (log == null) {
                     return LogStateMachine.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
                 }
@@ -119,9 +119,9 @@ final class TransactionTable {
             }
             var open = new OpenTransaction(known.producer(), OffsetRanges.NONE);
             added.forEach(
-                    logId -> Objects.requireNonNull(index.byId.forChange(logId)).join(open));
+                    logId -> Objects.requireNonNull(state.byId.forChange(logId)).join(open));
             // A producer that uses its epoch has no reason to ask for it again.
-            ProducerEpoch previous = index.version() >= StateVersion.EPOCH_PER_TRANSACTION ? null : known.previous();
+            ProducerEpoch previous = state.version() >= StateVersion.EPOCH_PER_TRANSACTION ? null : known.previous();
             put(new TransactionInfo(
                     known.id(),
                     known.producer(),
@@ -148,7 +148,7 @@ final class TransactionTable {
             return endEpoch(end, nowMs);
         }
         TransactionInfo last = byId.get(end.id());
-        if (index.version() >= StateVersion.TIMEOUT_RECOVERY
+        if (state.version() >= StateVersion.TIMEOUT_RECOVERY
                 && !end.commit()
                 && last != null
                 && last.status() == Status.ABORTED
@@ -216,7 +216,7 @@ final class TransactionTable {
      * Later epochs abort nothing: only the group coordinator writes transactions with an epoch, and its successor continues them.
      */
     void fenceWriters(LogState log, long nowMs) {
-        if (index.version() >= StateVersion.HIDDEN_RECORDS) {
+        if (state.version() >= StateVersion.HIDDEN_RECORDS) {
             for (OpenTransaction open : log.openTransactions()) {
                 if (open.offsets().size() > 0) {
                     abortAndFence(
@@ -232,7 +232,7 @@ final class TransactionTable {
     /** In the same epoch, the producer could join again and commit the second half of its transaction. */
     private void abortAndFence(TransactionInfo known, long nowMs) {
         endInLogs(known, false);
-        ProducerEpoch previous = index.version() >= StateVersion.TIMEOUT_RECOVERY
+        ProducerEpoch previous = state.version() >= StateVersion.TIMEOUT_RECOVERY
                         && known.producer().epoch() < ProducerEpoch.MAX_EPOCH
                 ? known.producer()
                 : null;
@@ -243,14 +243,14 @@ final class TransactionTable {
     private void endInLogs(TransactionInfo known, boolean commit) {
         long producerId = known.producer().producerId();
         for (long logId : known.logIds()) {
-            LogState log = index.byId.forChange(logId);
+            LogState log = state.byId.forChange(logId);
             if (log != null) {
                 if (!commit) {
-                    index.abort(log, producerId);
-                } else if (log.leave(producerId).size() > 0 && index.version() >= StateVersion.HIDDEN_RECORDS) {
+                    state.abort(log, producerId);
+                } else if (log.leave(producerId).size() > 0 && state.version() >= StateVersion.HIDDEN_RECORDS) {
                     log.markEndAsHidden();
                 }
-                if (index.version() >= StateVersion.ANY_SEQUENCE) {
+                if (state.version() >= StateVersion.ANY_SEQUENCE) {
                     log.keepLastBatch(producerId);
                 }
             }
@@ -319,7 +319,7 @@ final class TransactionTable {
 
     /** Returns whether a log must keep a producer, however long it has been idle. */
     boolean needs(LogState log, ProducerState producer) {
-        if (index.version() >= StateVersion.ANY_SEQUENCE) {
+        if (state.version() >= StateVersion.ANY_SEQUENCE) {
             return log.openTransaction(producer.id) != null;
         }
         TransactionInfo known = byProducer.get(producer.id);
@@ -331,9 +331,9 @@ final class TransactionTable {
         return List.copyOf(byId.values());
     }
 
-    /** See {@link LogStateMachine#transactionExpiry}. */
+    /** See {@link Transactions#expiry}. */
     List<Command> expiry(long visibleMs, long idleMs, int idsPerCommand) {
-        long nowMs = index.storedTime(visibleMs);
+        long nowMs = state.storedTime(visibleMs);
         return byProducer.values().stream()
                 .filter(known -> known.hasExpired(nowMs, idleMs))
                 .map(known -> known.producer().producerId())
@@ -357,7 +357,7 @@ final class TransactionTable {
                     known.status() == Status.OPEN || (known.logIds().isEmpty() && !known.pinned()),
                     "only an open transaction has logs or a pin");
             for (long logId : known.logIds()) {
-                LogState log = index.byId.get(logId);
+                LogState log = state.byId.get(logId);
                 if (log != null) {
                     OpenTransaction open = log.openTransaction(producerId);
                     violations.check(

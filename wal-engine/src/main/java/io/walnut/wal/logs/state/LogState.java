@@ -410,7 +410,7 @@ public final class LogState extends BatchIndex {
         return open == null ? 0 : open.heapBytes();
     }
 
-    /** See {@code LogStateMachine.stableOffset}. */
+    /** See {@code Transactions.stableOffset}. */
     public synchronized long stableOffset() {
         LogTransactions open = transactions();
         return open == null ? endOffset() : Math.clamp(open.firstOffset(), startOffset(), endOffset());

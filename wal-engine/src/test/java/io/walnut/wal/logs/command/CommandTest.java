@@ -331,7 +331,7 @@ public class CommandTest {
     void wildBytesAreRefusedAlikeAndChangeNothing() {
         long seed = Long.getLong("walnut.seed", 20261121);
         Random random = new Random(seed);
-        LogStateMachine index = new LogStateMachine();
+        LogStateMachine state = new LogStateMachine();
         for (int i = 0; i < 100_000; i++) {
             byte[] bytes = random.nextBoolean()
                     ? new byte[random.nextInt(80)]
@@ -347,9 +347,9 @@ public class CommandTest {
             }
             Result result;
             try {
-                result = index.apply(i, ByteBuffer.wrap(bytes));
+                result = state.apply(i, ByteBuffer.wrap(bytes));
             } catch (UnsupportedCommandException e) {
-                assertThat(index.nextLsn()).isLessThanOrEqualTo(i);
+                assertThat(state.nextLsn()).isLessThanOrEqualTo(i);
                 continue;
             }
             assertThat(result)
@@ -363,17 +363,17 @@ public class CommandTest {
 
     @Test
     void aCommandOfALaterReleaseIsNotSkipped() {
-        LogStateMachine index = new LogStateMachine();
+        LogStateMachine state = new LogStateMachine();
         for (ByteBuffer command : List.of(
                 new Command.Upgrade(StateVersion.latest() + 1L).encode(),
                 APPEND.encode().put(0, (byte) 2),
                 APPEND.encode().put(1, (byte) 255))) {
-            assertThatThrownBy(() -> index.apply(7, command))
+            assertThatThrownBy(() -> state.apply(7, command))
                     .isInstanceOf(UnsupportedCommandException.class)
                     .hasMessageContainingAll("entry 7", "needs a release later than");
         }
-        assertThat(index.nextLsn()).isZero();
-        assertThat(index.version()).isEqualTo(1);
+        assertThat(state.nextLsn()).isZero();
+        assertThat(state.version()).isEqualTo(1);
     }
 
     @Test

@@ -21,12 +21,12 @@ class AccessTableTest {
         String longest = "x".repeat(AccessTable.MAX_TEXT_BYTES);
         logs.apply(change(Map.of("a", "1", "b", "2", longest, "\u00e4")));
         logs.apply(change(Map.of("a", "")));
-        long heapBytes = logs.index.heapUsage().bytes();
+        long heapBytes = logs.state.heapUsage().bytes();
 
         logs.restart(change(Map.of("b", "", "c", "3")));
 
-        assertThat(logs.index.access().startingWith("")).isEqualTo(Map.of("b", "2", longest, "\u00e4"));
-        assertThat(logs.index.heapUsage().bytes()).isEqualTo(heapBytes).isGreaterThan(longest.length());
+        assertThat(logs.state.access().startingWith("")).isEqualTo(Map.of("b", "2", longest, "\u00e4"));
+        assertThat(logs.state.heapUsage().bytes()).isEqualTo(heapBytes).isGreaterThan(longest.length());
     }
 
     @Test

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.Result.Reason;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.wal.logs.BatchLocation;
@@ -38,12 +39,12 @@ class ArchiveIndexTest {
         append(20);
         archive(0, 20);
         logs.maintain();
-        assertThat(logs.index.neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
+        assertThat(logs.state.batches().neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
         logs.restart(new Command.Trim("a", 1, 20));
         assertThat(log().startOffset()).isZero();
-        assertThat(logs.index.details("a").orElseThrow().bytes()).isEqualTo(200);
+        assertThat(logs.state.logs().details("a").orElseThrow().bytes()).isEqualTo(200);
         assertThat(archive().neededPacks()).hasSize(1);
-        assertThat(logs.index.policy(1).keepLocalBytes()).isEqualTo(1);
+        assertThat(logs.state.logs().policy(1).keepLocalBytes()).isEqualTo(1);
     }
 
     @Test
@@ -93,9 +94,9 @@ class ArchiveIndexTest {
     @Test
     void deletedLogKeepsItsRecordsUnseenAndReleasesItsName() throws Exception {
         deleteHalfArchivedLog();
-        assertThat(logs.index.describe(1)).isEmpty();
-        assertThat(logs.index.ids()).isEmpty();
-        assertThat(logs.index.size()).isZero();
+        assertThat(logs.state.logs().describe(1)).isEmpty();
+        assertThat(logs.state.logs().ids()).isEmpty();
+        assertThat(logs.state.logs().size()).isZero();
         assertThat(archive().backlogs(1_000)).isEmpty();
         assertThat(archive().neededPacks()).isEmpty();
         for (long logId = 2; logId < 40; logId++) { // so that files are merged, and layers written
@@ -109,14 +110,14 @@ class ArchiveIndexTest {
             logs.restart(new Command.ForgetDeletedLogs());
         }
         List<Long> live = new ArrayList<>();
-        logs.index.eachBatch(0, Long.MAX_VALUE, (log, _) -> live.add(log.id()));
+        logs.state.batches().eachBatch(0, Long.MAX_VALUE, (log, _) -> live.add(log.id()));
         assertThat(Collections.frequency(live, 1L)).as("what the cleaner keeps").isEqualTo(10);
 
-        logs.index.deletedLogs().reveal("a");
+        logs.state.deletedLogs().reveal("a");
 
-        assertThat(logs.index.describe("a").orElseThrow().endOffset()).isEqualTo(20);
+        assertThat(logs.state.logs().describe("a").orElseThrow().endOffset()).isEqualTo(20);
         assertThat(archive().extents(1).endOffset()).isEqualTo(10);
-        assertThat(logs.index.locate(1, 0, 100)).hasSize(10);
+        assertThat(logs.state.batches().locate(1, 0, 100)).hasSize(10);
     }
 
     @Test
@@ -126,16 +127,16 @@ class ArchiveIndexTest {
         logs.apply(new Command.SweepPacks(3_000, 100, PackId.NONE));
         logs.restart();
         logs.apply(new Command.SweepPacks(3_099, 100, PackId.NONE));
-        assertThat(logs.index.neededLsn()).isNotEqualTo(LogStateMachine.NEEDS_NONE);
+        assertThat(logs.state.batches().neededLsn()).isNotEqualTo(LogStateMachine.NEEDS_NONE);
 
         logs.apply(new Command.SweepPacks(3_100, 100, PackId.NONE));
 
         logs.maintain();
-        assertThat(logs.index.neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
-        assertThat(logs.index.heapUsage().logs().bytes()).isZero();
+        assertThat(logs.state.batches().neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
+        assertThat(logs.state.heapUsage().logs().bytes()).isZero();
         assertThat(archive().mayDelete(pack)).isTrue();
         logs.restart();
-        assertThat(logs.index.deletedLogs().size()).isZero();
+        assertThat(logs.state.deletedLogs().size()).isZero();
     }
 
     @Test
@@ -152,14 +153,14 @@ class ArchiveIndexTest {
         logs.apply(new Command.EndTransaction(1, "t", producer, false));
         logs.restart();
 
-        logs.index.deletedLogs().reveal("a");
-        assertThat(logs.index.stableOffset(1)).hasValue(3);
-        assertThat(logs.index.locate(1, 0, 100)).isEmpty();
+        logs.state.deletedLogs().reveal("a");
+        assertThat(logs.state.transactions().stableOffset(1)).hasValue(3);
+        assertThat(logs.state.batches().locate(1, 0, 100)).isEmpty();
     }
 
     @Test
     void version3KeepsNoDeletedLog() {
-        logs.index = new LogStateMachine();
+        logs.state = new LogStateMachine();
         logs.apply(new Command.Upgrade(3));
         logs.apply(new Command.Configure(1, "a", 0, true, Map.of(LogPolicy.Setting.KEEP_LOCAL_BYTES, 1L)));
         logs.apply(new Command.Append(100, List.of(new Command.AppendItem(1, 0, 0, 0, 1, 0, ByteBuffer.allocate(10)))));
@@ -168,7 +169,7 @@ class ArchiveIndexTest {
 
         logs.apply(new Command.Delete("a", 1));
 
-        assertThat(logs.index.deletedLogs().size()).isZero();
+        assertThat(logs.state.deletedLogs().size()).isZero();
     }
 
     private PackId deleteHalfArchivedLog() throws IOException {
@@ -232,12 +233,12 @@ class ArchiveIndexTest {
             }
             Extents extents = archive().extents(1);
             assertThat(log().startOffset()).isEqualTo(start);
-            assertThat(logs.index.locate(1, 0, 10_000).stream()
+            assertThat(logs.state.batches().locate(1, 0, 10_000).stream()
                             .mapToLong(BatchLocation::baseOffset)
                             .toArray())
                     .isEqualTo(LongStream.range(Math.max(start, extents.endOffset()), log().endOffset())
                             .toArray());
-            assertThat(logs.index.details("a").orElseThrow().bytes()).isEqualTo(10 * (log().endOffset() - start));
+            assertThat(logs.state.logs().details("a").orElseThrow().bytes()).isEqualTo(10 * (log().endOffset() - start));
             assertThat(archive().neededPacks().stream().map(Pack::id).toList())
                     .isEqualTo(
                             extents.inHeap().stream().map(Extent::pack).sorted().toList());
@@ -246,7 +247,7 @@ class ArchiveIndexTest {
     }
 
     private long startAfterRetention(long nowMs) {
-        logs.index.expiry(nowMs, 10).forEach(logs::apply);
+        logs.state.retention().expiry(nowMs, 10).forEach(logs::apply);
         return log().startOffset();
     }
 
@@ -273,10 +274,10 @@ class ArchiveIndexTest {
     }
 
     private ArchiveIndex archive() {
-        return logs.index.archive();
+        return logs.state.archive();
     }
 
     private LogInfo log() {
-        return logs.index.describe(1).orElseThrow();
+        return logs.state.logs().describe(1).orElseThrow();
     }
 }

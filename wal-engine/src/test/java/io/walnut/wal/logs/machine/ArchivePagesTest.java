@@ -57,11 +57,11 @@ class ArchivePagesTest {
 
         void cleanAndRestart() throws Exception {
             Set<Long> live = new HashSet<>();
-            index.eachBatch(0, Long.MAX_VALUE, (_, batch) -> live.add(batch.lsn()));
+            state.batches().eachBatch(0, Long.MAX_VALUE, (_, batch) -> live.add(batch.lsn()));
             wal.keySet().retainAll(live);
             var image = new ByteArrayOutputStream();
-            index.save(image);
-            index = LogStateMachine.load(new ByteArrayInputStream(image.toByteArray()));
+            state.save(image);
+            state = LogStateMachine.load(new ByteArrayInputStream(image.toByteArray()));
         }
     }
 
@@ -96,8 +96,8 @@ class ArchivePagesTest {
                 default -> archive(random.nextInt(8), log, log % LOGS + 1);
             }
             assertThat(paged.extents(log)).isEqualTo(plain.extents(log));
-            assertThat(Set.copyOf(paged.index.archive().neededPacks())
-                            .containsAll(plain.index.archive().neededPacks()))
+            assertThat(Set.copyOf(paged.state.archive().neededPacks())
+                            .containsAll(plain.state.archive().neededPacks()))
                     .isTrue();
         }
         for (long log = 1; log <= LOGS; log++) {
@@ -106,8 +106,8 @@ class ArchivePagesTest {
         settleAndCompare();
         both(new Command.SweepPacks(1, 1, PackId.NONE));
         both(new Command.SweepPacks(2, 1, PackId.NONE));
-        assertThat(paged.index.archive().packCount()).isZero();
-        assertThat(paged.index.neededLsn()).as("no page is left").isEqualTo(LogStateMachine.NEEDS_NONE);
+        assertThat(paged.state.archive().packCount()).isZero();
+        assertThat(paged.state.batches().neededLsn()).as("no page is left").isEqualTo(LogStateMachine.NEEDS_NONE);
     }
 
     @Test
@@ -126,11 +126,11 @@ class ArchivePagesTest {
     void retentionCutsAtTheSameExtent() throws Exception {
         archive(100, 1, 2);
         settleAndCompare();
-        assertThat(paged.index.archive().extents(1).list()).hasSizeLessThan(10);
+        assertThat(paged.state.archive().extents(1).list()).hasSizeLessThan(10);
         both(new Command.Configure(0, "log-1", 1, false, Map.of(LogPolicy.Setting.MAX_AGE_MS, 47L)));
         both(new Command.Configure(0, "log-2", 2, false, Map.of(LogPolicy.Setting.MAX_BYTES, 32_500L)));
         for (PagedArchive state : List.of(plain, paged, paged)) {
-            for (Command command : state.index.expiry(paged.nowMs, 10)) {
+            for (Command command : state.state.retention().expiry(paged.nowMs, 10)) {
                 state.apply(command);
             }
             paged.page(planner);
@@ -148,7 +148,7 @@ class ArchivePagesTest {
         settleAndCompare();
         paged.cleanAndRestart();
 
-        paged.index.deletedLogs().reveal("log-1");
+        paged.state.deletedLogs().reveal("log-1");
         assertThat(paged.extents(1)).isEqualTo(before);
     }
 
@@ -162,8 +162,8 @@ class ArchivePagesTest {
 
         paged.apply(planner.next(paged.reader(), 0).orElseThrow());
         assertThat(planner.failure()).isPresent();
-        assertThat(paged.index.archive().extents(2).inHeap()).isEmpty();
-        assertThat(paged.index.archive().neededPacks()).hasSize(20);
+        assertThat(paged.state.archive().extents(2).inHeap()).isEmpty();
+        assertThat(paged.state.archive().neededPacks()).hasSize(20);
     }
 
     @Test
@@ -172,7 +172,7 @@ class ArchivePagesTest {
         archive(3, 3);
         paged.page(planner);
         paged.wal.clear();
-        assertThat(paged.index.archive().extents(1).list()).hasSizeGreaterThan(128);
+        assertThat(paged.state.archive().extents(1).list()).hasSizeGreaterThan(128);
         archive(10, 2);
         paged.page(planner);
         both(new Command.Delete("log-1", 1));
@@ -182,21 +182,21 @@ class ArchivePagesTest {
             paged.apply(planner.next(paged.reader(), paged.nowMs).orElse(new Command.ChangePages(List.of())));
         }
 
-        assertThat(paged.index.archive().neededPacks()).hasSize(3_006);
-        assertThat(paged.index.archive().extents(3).inHeap()).isEmpty();
+        assertThat(paged.state.archive().neededPacks()).hasSize(3_006);
+        assertThat(paged.state.archive().extents(3).inHeap()).isEmpty();
     }
 
     private void settleAndCompare() throws IOException {
         paged.page(planner);
         paged.page(planner); // the first round may have continued an outdated search
-        assertThat(paged.index.archive().packsWithDeadBytes())
-                .isEqualTo(plain.index.archive().packsWithDeadBytes());
+        assertThat(paged.state.archive().packsWithDeadBytes())
+                .isEqualTo(plain.state.archive().packsWithDeadBytes());
     }
 
     private long end(long log) {
         return Math.max(
-                plain.index.describe(log).orElseThrow().startOffset(),
-                plain.index.archive().extents(log).endOffset());
+                plain.state.logs().describe(log).orElseThrow().startOffset(),
+                plain.state.archive().extents(log).endOffset());
     }
 
     private void archive(int count, long... logs) throws IOException {
@@ -216,8 +216,8 @@ class ArchivePagesTest {
         assertThat(search.step(paged.reader())).isTrue();
         List<Extent> found = search.found().firstEntry().getValue();
         assertThat(found)
-                .isEqualTo(plain.index.ids().stream()
-                        .flatMap(log -> plain.index.archive().extents(log).inHeap().stream())
+                .isEqualTo(plain.state.logs().ids().stream()
+                        .flatMap(log -> plain.state.archive().extents(log).inHeap().stream())
                         .filter(extent -> extent.pack().equals(pack))
                         .toList());
         for (Command command : planner.takeOut(paged.reader(), found).stream().toList()) {

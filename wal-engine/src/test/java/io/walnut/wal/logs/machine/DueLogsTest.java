@@ -62,7 +62,7 @@ class DueLogsTest {
         long seed = Long.getLong("walnut.seed", 20_261_227);
         var random = new Random(seed);
         var model = new NaiveLogs();
-        var index = new LogStateMachine();
+        var state = new LogStateMachine();
         long nowMs = 0;
         int found = 0;
         for (int lsn = 0; lsn < 3_000; lsn++) {
@@ -70,16 +70,16 @@ class DueLogsTest {
                     ? new Command.Upgrade(StateVersion.latest())
                     : LogStateMachineModelTest.command(random, model);
             Result _ = model.apply(lsn, command);
-            Result _ = index.apply(lsn, command.encode());
+            Result _ = state.apply(lsn, command.encode());
             for (int i = 0; i < 2; i++) {
                 nowMs = random.nextInt(100) == 0 ? model.timeMs() : nowMs + random.nextInt(3_000);
                 LogStateMachine fresh =
-                        LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(index)));
-                assertThat(index.due(nowMs)).as("seed %d, LSN %d", seed, lsn).isEqualTo(fresh.due(nowMs));
-                assertThat(index.dueToBeCompacted(nowMs))
+                        LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(state)));
+                assertThat(state.retention().due(nowMs)).as("seed %d, LSN %d", seed, lsn).isEqualTo(fresh.retention().due(nowMs));
+                assertThat(state.compactions().due(nowMs))
                         .as("seed %d, LSN %d", seed, lsn)
-                        .isEqualTo(fresh.dueToBeCompacted(nowMs));
-                found += fresh.due(nowMs).size();
+                        .isEqualTo(fresh.compactions().due(nowMs));
+                found += fresh.retention().due(nowMs).size();
             }
         }
         assertThat(found).isPositive();

@@ -26,7 +26,7 @@ class HeapLimitTest {
     private static final long RARE = 8;
     private static final long UNKNOWN = 9;
 
-    private final LogStateMachine index = new LogStateMachine();
+    private final LogStateMachine state = new LogStateMachine();
     private long lsn;
 
     /** Each kind takes more than a twentieth of the state. */
@@ -49,29 +49,29 @@ class HeapLimitTest {
         HeapLimit limit = new HeapLimit(used() + 1);
         additions()
                 .keySet()
-                .forEach(command -> assertThat(limit.refuses(index, command)).isEmpty());
-        assertThat(limit.isNearlyReached(index.heapUsage())).isTrue();
-        assertThat(new HeapLimit(used() * 13 / 10).isNearlyReached(index.heapUsage()))
+                .forEach(command -> assertThat(limit.refuses(state, command)).isEmpty());
+        assertThat(limit.isNearlyReached(state.heapUsage())).isTrue();
+        assertThat(new HeapLimit(used() * 13 / 10).isNearlyReached(state.heapUsage()))
                 .isFalse();
     }
 
     @Test
     void growingASeriesCostsAsMuchAsItsNewLogs() {
-        long two = HeapLimit.seriesBytes(index, new Command.GrowSeries(1, new LogSeries("s", 9, 1), 3));
+        long two = HeapLimit.seriesBytes(state, new Command.GrowSeries(1, new LogSeries("s", 9, 1), 3));
         assertThat(two)
                 .isPositive()
-                .isEqualTo(HeapLimit.seriesBytes(index, new Command.GrowSeries(1, new LogSeries("s", 9, 7), 9)));
+                .isEqualTo(HeapLimit.seriesBytes(state, new Command.GrowSeries(1, new LogSeries("s", 9, 7), 9)));
     }
 
     @Test
     void atTheLimitNewItemsAreRefusedAndExistingOnesWork() {
         HeapLimit limit = new HeapLimit(used());
         additions()
-                .forEach((command, kind) -> assertThat(limit.refuses(index, command))
+                .forEach((command, kind) -> assertThat(limit.refuses(state, command))
                         .as("%s", command)
                         .contains(kind));
         growth().keySet()
-                .forEach(command -> assertThat(limit.refuses(index, command))
+                .forEach(command -> assertThat(limit.refuses(state, command))
                         .as("%s", command)
                         .isEmpty());
     }
@@ -80,10 +80,10 @@ class HeapLimitTest {
     void aFifthAboveTheLimitNothingMayGrow() {
         HeapLimit limit = new HeapLimit(used() * 5 / 6);
         growth().forEach((command, kind) ->
-                assertThat(limit.refuses(index, command)).as("%s", command).contains(kind));
+                assertThat(limit.refuses(state, command)).as("%s", command).contains(kind));
         apply(new Command.Upgrade(StateVersion.latest()));
-        assertThat(limit.refuses(index, append(BUSY, 320))).isEmpty();
-        assertThat(limit.refuses(index, append(0, 0))).isEmpty();
+        assertThat(limit.refuses(state, append(BUSY, 320))).isEmpty();
+        assertThat(limit.refuses(state, append(0, 0))).isEmpty();
     }
 
     @Test
@@ -101,7 +101,7 @@ class HeapLimitTest {
                 move("one", 5),
                 move("one", Command.NO_CURSOR),
                 compact(1, 4))) {
-            assertThat(new HeapLimit(1).refuses(index, command))
+            assertThat(new HeapLimit(1).refuses(state, command))
                     .as("%s", command)
                     .isEmpty();
         }
@@ -114,7 +114,7 @@ class HeapLimitTest {
         }
         HeapLimit limit = new HeapLimit(used());
         additions()
-                .forEach((command, kind) -> assertThat(limit.refuses(index, command))
+                .forEach((command, kind) -> assertThat(limit.refuses(state, command))
                         .isEqualTo(Optional.of(kind).filter(Kind.LOGS::equals)));
     }
 
@@ -170,10 +170,10 @@ class HeapLimitTest {
     }
 
     private long used() {
-        return index.heapUsage().bytes();
+        return state.heapUsage().bytes();
     }
 
     private void apply(Command command) {
-        assertThat(index.apply(lsn++, command.encode())).isNotInstanceOf(Result.Rejected.class);
+        assertThat(state.apply(lsn++, command.encode())).isNotInstanceOf(Result.Rejected.class);
     }
 }

@@ -29,7 +29,7 @@ class HeapUsageTest {
     private static final long NOW = 1_800_000_000_000L;
     private static final int ITEMS = 50_000;
 
-    private final LogStateMachine index = new LogStateMachine();
+    private final LogStateMachine state = new LogStateMachine();
     private long lsn = 1_000_000;
 
     @BeforeEach
@@ -41,7 +41,7 @@ class HeapUsageTest {
     void logs() {
         measure("empty log with a name of 16 characters", ITEMS, this::create);
         measure("its first batch and producer", ITEMS, i -> append(i, 7, 0, 1));
-        assertThat(index.heapUsage().bytes() / ITEMS * 1_000_000)
+        assertThat(state.heapUsage().bytes() / ITEMS * 1_000_000)
                 .as("a million such logs must fit into the default limit")
                 .isLessThan((512L << 20) * 60 / 100);
         measure(
@@ -123,12 +123,12 @@ class HeapUsageTest {
 
     private void measure(String what, int count, IntConsumer add) {
         long usedBefore = LogStateMachineSizeTest.usedBytes();
-        long estimatedBefore = index.heapUsage().bytes();
+        long estimatedBefore = state.heapUsage().bytes();
         for (int i = 1; i <= count; i++) {
             add.accept(i);
         }
         double used = (double) (LogStateMachineSizeTest.usedBytes() - usedBefore) / count;
-        double estimated = (double) (index.heapUsage().bytes() - estimatedBefore) / count;
+        double estimated = (double) (state.heapUsage().bytes() - estimatedBefore) / count;
         System.out.printf("%s: %.0f bytes, estimated %.0f%n", what, used, estimated);
         assertThat(estimated / used).as(what).isBetween(0.9, 1.3);
     }
@@ -153,7 +153,7 @@ class HeapUsageTest {
     }
 
     private void apply(Command command) {
-        assertThat(index.apply(lsn++, command.encode()) instanceof Result.Rejected)
+        assertThat(state.apply(lsn++, command.encode()) instanceof Result.Rejected)
                 .isFalse();
     }
 }

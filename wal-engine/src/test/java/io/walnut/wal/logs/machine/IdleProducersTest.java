@@ -24,7 +24,7 @@ class IdleProducersTest {
     private static final long LOG = 1;
 
     private final IdleProducers idle = new IdleProducers(DAY);
-    private LogStateMachine index = new LogStateMachine();
+    private LogStateMachine state = new LogStateMachine();
     private long lsn;
     private long nowMs = 1_800_000_000_000L;
 
@@ -53,7 +53,7 @@ class IdleProducersTest {
             assertRefused(append(7, 5, 1, 0));
             assertRefused(append(7, 4, 0, 0));
             assertThat(apply(new Command.ResolveProducer(LOG, 7, 5, 0))).isInstanceOf(Result.Rejected.class);
-            index = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(index)));
+            state = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(state)));
         }
         assertThat(append(7, 6, 0, 2)).isEqualTo(new Appended(2, 3, nowMs, false));
         assertThat(apply(new Command.ResolveProducer(LOG, 7, 5, 0))).isInstanceOf(Result.Rejected.class);
@@ -73,7 +73,7 @@ class IdleProducersTest {
     void anAppendBetweenTheSearchAndItsCommandKeepsTheProducer() {
         append(7, 1, 0, 0);
         nowMs += 2 * DAY;
-        List<Long> step = idle.search(index, nowMs).steps().getFirst();
+        List<Long> step = idle.search(state, nowMs).steps().getFirst();
         append(7, 1, 1, 0);
         apply(idle.command(nowMs, step));
         assertThat(producers()).isOne();
@@ -98,7 +98,7 @@ class IdleProducersTest {
         forgetAfter(2 * DAY);
         forgetAfter(2 * DAY);
         assertThat(producers()).as("while the log has not grown").isOne();
-        assertThat(idle.search(index, nowMs).steps()).isEmpty();
+        assertThat(idle.search(state, nowMs).steps()).isEmpty();
         append(0, 0, 0, 0);
         forgetAfter(1);
         assertThat(producers()).isZero();
@@ -162,11 +162,11 @@ class IdleProducersTest {
             apply(new Command.Create(nowMs, "log-" + log));
             apply(new Command.Append(nowMs, List.of(new AppendItem(log, 7, 1, 0, 1, 0, ByteBuffer.allocate(1)))));
         }
-        assertThat(idle.search(index, nowMs).isNoticeable(1)).isFalse();
+        assertThat(idle.search(state, nowMs).isNoticeable(1)).isFalse();
         assertThat(idle.isDue(nowMs + DAY / 10 - 1)).isFalse();
         assertThat(idle.isDue(nowMs + DAY / 10)).isTrue();
         assertThat(idle.isDue(nowMs - DAY)).isTrue();
-        IdleProducers.Found found = idle.search(index, nowMs + 2 * DAY);
+        IdleProducers.Found found = idle.search(state, nowMs + 2 * DAY);
         assertThat(found.steps()).extracting(List::size).containsExactly(1, IdleProducers.LOGS_PER_COMMAND, 1);
         assertThat(found.isNoticeable(256 << 20)).isFalse();
         assertThat(found.isNoticeable(32 << 20)).isTrue();
@@ -174,7 +174,7 @@ class IdleProducersTest {
 
     @Test
     void theCommandNeedsVersionThree() {
-        index = new LogStateMachine();
+        state = new LogStateMachine();
         apply(new Command.Upgrade(StateVersion.SETTINGS));
         assertThat(apply(idle.command(nowMs, List.of()))).isInstanceOf(Result.Rejected.class);
     }
@@ -195,7 +195,7 @@ class IdleProducersTest {
     }
 
     private Result apply(Command command) {
-        return index.apply(lsn++, command.encode());
+        return state.apply(lsn++, command.encode());
     }
 
     private AppendOutcome append(long producer, int epoch, long sequence, long beganAt) {
@@ -208,11 +208,11 @@ class IdleProducersTest {
 
     private void forgetAfter(long durationMs) {
         nowMs += durationMs;
-        idle.search(index, nowMs).steps().forEach(step -> apply(idle.command(nowMs, step)));
+        idle.search(state, nowMs).steps().forEach(step -> apply(idle.command(nowMs, step)));
     }
 
     private long producers() {
-        return index.heapUsage().producers().count();
+        return state.heapUsage().producers().count();
     }
 
     private static void assertRefused(AppendOutcome outcome) {

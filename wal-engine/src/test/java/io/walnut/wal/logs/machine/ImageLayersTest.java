@@ -36,7 +36,7 @@ class ImageLayersTest {
     private final LogStateMachine heap = new LogStateMachine();
     private final Set<String> seenFiles = new HashSet<>();
     private FaultyStorage storage = new FaultyStorage();
-    private LogStateMachine index = new LogStateMachine();
+    private LogStateMachine state = new LogStateMachine();
 
     @SuppressWarnings("NullAway.Init") // by start
     private IndexMaintenance maintenance;
@@ -48,7 +48,7 @@ class ImageLayersTest {
     /** @param imageLogs the number of changed logs from which an image gets a new layer */
     private void start(int logs, int imageLogs) throws IOException {
         heapBatches = 32L * imageLogs;
-        maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
+        maintenance = new IndexMaintenance(state, storage, null, heapBatches, () -> {});
         apply(new Command.Upgrade(StateVersion.INDEX_FILES));
         while (created < logs) {
             apply(new Command.Create(0, "log-" + ++created));
@@ -56,7 +56,7 @@ class ImageLayersTest {
     }
 
     private void apply(Command command) {
-        assertThat(index.apply(lsn, command.encode())).isEqualTo(heap.apply(lsn, command.encode()));
+        assertThat(state.apply(lsn, command.encode())).isEqualTo(heap.apply(lsn, command.encode()));
         lsn++;
     }
 
@@ -83,8 +83,8 @@ class ImageLayersTest {
 
     /** Saves an image, and returns its length plus that of the layers which it has added. */
     private long saveAndMeasure() throws Exception {
-        long bytes = LogStateMachineModelTest.save(index).length;
-        for (IndexFile layer : index.images.layers.files()) {
+        long bytes = LogStateMachineModelTest.save(state).length;
+        for (IndexFile layer : state.images.layers.files()) {
             bytes += seenFiles.add(layer.name) ? layer.bytes() : 0;
         }
         return bytes;
@@ -97,13 +97,13 @@ class ImageLayersTest {
     }
 
     private static List<Object> content(LogStateMachine logs) {
-        return logs.list("", "", Integer.MAX_VALUE).stream()
-                .<Object>map(log -> List.of(logs.details(log.name()), logs.locate(log.id(), 0, Integer.MAX_VALUE)))
+        return logs.logs().list("", "", Integer.MAX_VALUE).stream()
+                .<Object>map(log -> List.of(logs.logs().details(log.name()), logs.batches().locate(log.id(), 0, Integer.MAX_VALUE)))
                 .toList();
     }
 
     private String bottomLayer() {
-        return index.images.layers.files().getFirst().name;
+        return state.images.layers.files().getFirst().name;
     }
 
     @Test
@@ -124,11 +124,11 @@ class ImageLayersTest {
                 apply(new Command.Seal("log-" + (200 * image + log), 0));
             }
             bytes += saveAndMeasure();
-            assertThat(index.fileCount()).isLessThan(8);
+            assertThat(state.batches().fileCount()).isLessThan(8);
         }
         assertThat(bytes).as("100 images, in which each log changes once").isLessThan(8 * whole);
         maintain();
-        assertThat(storage.list()).hasSize(2 * index.fileCount());
+        assertThat(storage.list()).hasSize(2 * state.batches().fileCount());
     }
 
     @Test
@@ -155,7 +155,7 @@ class ImageLayersTest {
             List<Object> expected = content(heap);
             var image = new ByteArrayOutputStream();
             Map<String, byte[]> files;
-            try (ImageCapture capture = index.capture()) {
+            try (ImageCapture capture = state.capture()) {
                 for (int i = random.nextInt(5); i > 0; i--) {
                     change();
                 }
@@ -163,7 +163,7 @@ class ImageLayersTest {
                     continue; // as if the disk were full
                 }
                 if (random.nextInt(20) == 0) {
-                    byte[] _ = LogStateMachineModelTest.save(index); // a later capture overtakes this one
+                    byte[] _ = LogStateMachineModelTest.save(state); // a later capture overtakes this one
                 }
                 maintain();
                 capture.writeTo(image);
@@ -173,22 +173,22 @@ class ImageLayersTest {
             assertThat(content(load(image.toByteArray(), files)))
                     .as("seed %d, round %d", SEED, round)
                     .isEqualTo(expected);
-            mostLayers = Math.max(mostLayers, index.images.layers.files().size());
+            mostLayers = Math.max(mostLayers, state.images.layers.files().size());
             if (random.nextInt(10) == 0) {
-                index = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(index)));
+                state = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(state)));
                 storage = FaultyStorage.of(storage.contents());
-                maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
-                assertThat(index.neededLsn()).isEqualTo(heap.neededLsn());
+                maintenance = new IndexMaintenance(state, storage, null, heapBatches, () -> {});
+                assertThat(state.batches().neededLsn()).isEqualTo(heap.batches().neededLsn());
             }
         }
         assertThat(mostLayers).isGreaterThan(2);
-        assertThat(index.files().endLsn).as("batches were moved to files").isPositive();
+        assertThat(state.files().endLsn).as("batches were moved to files").isPositive();
     }
 
     @Test
     void aLayerLoadsIfEachBlockIsIntactInOneInstance() throws Exception {
         start(1_000, 4);
-        byte[] image = LogStateMachineModelTest.save(index);
+        byte[] image = LogStateMachineModelTest.save(state);
         String name = bottomLayer();
         Map<String, byte[]> files = new HashMap<>(storage.contents());
         requireNonNull(files.get(name))[100] ^= 1;
@@ -207,7 +207,7 @@ class ImageLayersTest {
     @Test
     void aDamagedLayerIsRepairedAndALostOneIsReplaced() throws Exception {
         start(1_000, 4);
-        byte[] _ = LogStateMachineModelTest.save(index);
+        byte[] _ = LogStateMachineModelTest.save(state);
         String name = bottomLayer();
 
         storage.delete(name);
@@ -223,7 +223,7 @@ class ImageLayersTest {
         assertThat(maintenance.lostFiles()).as("the heap has all of it").isEmpty();
         assertThat(maintenance.needsImage()).isTrue();
 
-        byte[] image = LogStateMachineModelTest.save(index);
+        byte[] image = LogStateMachineModelTest.save(state);
         assertThat(maintenance.needsImage()).isFalse();
         assertThat(content(load(image, storage.contents()))).isEqualTo(content(heap));
     }
@@ -231,9 +231,9 @@ class ImageLayersTest {
     @Test
     void aLayerAndItsImageHaveTheDocumentedBytes() throws Exception {
         start(4, 4);
-        byte[] _ = LogStateMachineModelTest.save(index);
+        byte[] _ = LogStateMachineModelTest.save(state);
         apply(new Command.Delete("log-2", 0));
-        byte[] image = LogStateMachineModelTest.save(index);
+        byte[] image = LogStateMachineModelTest.save(state);
 
         String name = bottomLayer();
         byte[] file = requireNonNull(storage.contents().get(name));

@@ -42,7 +42,7 @@ public final class IndexBench {
     private final Path directory;
     private final int logs;
     private final SplittableRandom random = new SplittableRandom(1);
-    private LogStateMachine index = new LogStateMachine();
+    private LogStateMachine state = new LogStateMachine();
     private IndexMaintenance maintenance;
     private long lsn;
     private long batches;
@@ -59,7 +59,7 @@ public final class IndexBench {
 
     private IndexMaintenance maintenance() throws IOException {
         return new IndexMaintenance(
-                index, FileChannelStorage.at(directory), null, IndexMaintenance.HEAP_BATCHES, () -> {});
+                state, FileChannelStorage.at(directory), null, IndexMaintenance.HEAP_BATCHES, () -> {});
     }
 
     private void run(long total) throws Exception {
@@ -81,7 +81,7 @@ public final class IndexBench {
             Path image = directory.resolve("image");
             begin = cpuNanos();
             double captureMs;
-            try (ImageCapture capture = index.capture();
+            try (ImageCapture capture = state.capture();
                     OutputStream out = Files.newOutputStream(image)) {
                 captureMs = millisSince(begin);
                 capture.writeTo(out);
@@ -93,7 +93,7 @@ public final class IndexBench {
                     "%d %.1f %d %.0f %.3f %d %.0f %.1f %.0f %.1f %.0f%n",
                     stop,
                     heapMb,
-                    index.fileCount(),
+                    state.batches().fileCount(),
                     maintenance.bytesOnDisk() / 1e6,
                     captureMs,
                     Files.size(image) / 1000,
@@ -110,7 +110,7 @@ public final class IndexBench {
     }
 
     private void apply(Command command) {
-        Result _ = index.apply(lsn++, command.encode());
+        Result _ = state.apply(lsn++, command.encode());
     }
 
     private void fill(long target) throws IOException {
@@ -131,7 +131,7 @@ public final class IndexBench {
         for (int image = 0; image < 100; image++) {
             random.longs(1_000, 1, logs + 1).forEach(id -> apply(new Command.Trim("log-" + id, id, 0)));
             long begin = cpuNanos();
-            index.save(OutputStream.nullOutputStream());
+            state.save(OutputStream.nullOutputStream());
             millis += millisSince(begin);
         }
         return millis / 100;
@@ -140,7 +140,7 @@ public final class IndexBench {
     private void reload(Path image) throws Exception {
         maintenance.close();
         try (InputStream in = Files.newInputStream(image)) {
-            index = LogStateMachine.load(in);
+            state = LogStateMachine.load(in);
         }
         maintenance = maintenance();
     }
@@ -151,7 +151,7 @@ public final class IndexBench {
         long[] offsets = random.longs(READS, 0, batches / logs).toArray();
         double millis = median(7, () -> {
             for (int i = 0; i < READS; i++) {
-                if (index.locate(ids[i], offsets[i], 1).getFirst().baseOffset() != offsets[i]) {
+                if (state.batches().locate(ids[i], offsets[i], 1).getFirst().baseOffset() != offsets[i]) {
                     throw new AssertionError("log " + ids[i] + ", offset " + offsets[i]);
                 }
             }

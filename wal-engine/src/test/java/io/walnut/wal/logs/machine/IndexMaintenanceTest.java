@@ -53,7 +53,7 @@ class IndexMaintenanceTest {
     private final Random random = new Random(SEED);
     private final LogStateMachine heap = new LogStateMachine();
     private FaultyStorage storage = new FaultyStorage();
-    private LogStateMachine index = new LogStateMachine();
+    private LogStateMachine state = new LogStateMachine();
 
     @SuppressWarnings("NullAway.Init") // by start
     private IndexMaintenance maintenance;
@@ -62,7 +62,7 @@ class IndexMaintenanceTest {
     private int logs;
 
     private void start(int count, long heapBatches) throws IOException {
-        maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
+        maintenance = new IndexMaintenance(state, storage, null, heapBatches, () -> {});
         apply(new Command.Upgrade(StateVersion.INDEX_FILES));
         for (logs = 0; logs < count; logs++) {
             apply(new Command.Configure(0, name(logs + 1), 0, true, Map.of(Setting.COMPACT_BY_KEY, 1L)));
@@ -74,7 +74,7 @@ class IndexMaintenanceTest {
     }
 
     private void apply(Command command) {
-        assertThat(index.apply(lsn, command.encode())).isEqualTo(heap.apply(lsn, command.encode()));
+        assertThat(state.apply(lsn, command.encode())).isEqualTo(heap.apply(lsn, command.encode()));
         lsn++;
     }
 
@@ -100,7 +100,7 @@ class IndexMaintenanceTest {
     }
 
     private long end(long log) {
-        return heap.describe(name(log)).map(LogInfo::endOffset).orElse(0L);
+        return heap.logs().describe(name(log)).map(LogInfo::endOffset).orElse(0L);
     }
 
     private void remove() {
@@ -116,26 +116,26 @@ class IndexMaintenanceTest {
     }
 
     private void assertSame(LogStateMachine actual, LogStateMachine expected) {
-        assertThat(actual.list("", "", logs)).isEqualTo(expected.list("", "", logs));
-        for (LogInfo log : expected.list("", "", logs)) {
+        assertThat(actual.logs().list("", "", logs)).isEqualTo(expected.logs().list("", "", logs));
+        for (LogInfo log : expected.logs().list("", "", logs)) {
             long id = log.id();
-            assertThat(actual.details(log.name())).as("seed %d", SEED).isEqualTo(expected.details(log.name()));
-            assertThat(actual.locate(id, 0, Integer.MAX_VALUE).equals(expected.locate(id, 0, Integer.MAX_VALUE)))
+            assertThat(actual.logs().details(log.name())).as("seed %d", SEED).isEqualTo(expected.logs().details(log.name()));
+            assertThat(actual.batches().locate(id, 0, Integer.MAX_VALUE).equals(expected.batches().locate(id, 0, Integer.MAX_VALUE)))
                     .as("seed %d, batches of log %d", SEED, id)
                     .isTrue();
             for (int i = 0; i < 20; i++) {
                 long offset = random.nextLong(log.endOffset() + 1);
                 long time = random.nextLong(lsn / 3 + 2);
-                assertThat(actual.locate(id, offset, 3)).isEqualTo(expected.locate(id, offset, 3));
-                assertThat(actual.offsetAt(id, time)).isEqualTo(expected.offsetAt(id, time));
+                assertThat(actual.batches().locate(id, offset, 3)).isEqualTo(expected.batches().locate(id, offset, 3));
+                assertThat(actual.batches().offsetAt(id, time)).isEqualTo(expected.batches().offsetAt(id, time));
             }
         }
     }
 
     private void reopen(Map<String, byte[]> files) throws Exception {
-        index = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(index)));
+        state = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(state)));
         storage = FaultyStorage.of(files);
-        maintenance = new IndexMaintenance(index, storage, null, 1000, () -> {});
+        maintenance = new IndexMaintenance(state, storage, null, 1000, () -> {});
     }
 
     @Test
@@ -143,18 +143,18 @@ class IndexMaintenanceTest {
     void filesWithThreeLevelsAnswerAsTheHeapDoes() throws Exception {
         start(40, 20_000);
         fill(200, 1000);
-        assertThat(index.files().list.getFirst().blocks).isGreaterThan(200);
-        assertThat(index.batchesInHeap()).isLessThan(20_000);
-        assertSame(index, heap);
+        assertThat(state.files().list.getFirst().blocks).isGreaterThan(200);
+        assertThat(state.batches().inHeap()).isLessThan(20_000);
+        assertSame(state, heap);
 
         apply(new Command.Trim(name(1), 0, end(1) * 3 / 4)); // takes several steps
         for (int i = 0; i < 20; i++) {
             remove();
         }
-        assertSame(index, heap);
+        assertSame(state, heap);
         maintain();
-        assertSame(index, heap);
-        assertThat(index.neededLsn()).isEqualTo(heap.neededLsn());
+        assertSame(state, heap);
+        assertThat(state.batches().neededLsn()).isEqualTo(heap.batches().neededLsn());
     }
 
     @Test
@@ -162,9 +162,9 @@ class IndexMaintenanceTest {
         start(30, 50);
         fill(600, 50);
 
-        assertThat(index.fileCount()).isLessThan(3 * IndexMerge.WIDTH);
-        assertThat(storage.list()).hasSize(2 * index.fileCount());
-        assertSame(index, heap);
+        assertThat(state.batches().fileCount()).isLessThan(3 * IndexMerge.WIDTH);
+        assertThat(storage.list()).hasSize(2 * state.batches().fileCount());
+        assertSame(state, heap);
     }
 
     @Test
@@ -175,7 +175,7 @@ class IndexMaintenanceTest {
         fill(30, 1000);
         long before = maintenance.bytesOnDisk();
         AtomicLong removed = new AtomicLong();
-        index.addListener(new LogStateMachine.Listener() {
+        state.addListener(new LogStateMachine.Listener() {
             @Override
             public void removed(long at, int bytes) {
                 removed.incrementAndGet();
@@ -189,8 +189,8 @@ class IndexMaintenanceTest {
         assertThat(removed).hasValue(30_000);
         assertThat(before).isGreaterThan(300_000);
         assertThat(maintenance.bytesOnDisk()).isEqualTo(2 * IndexFile.BLOCK_BYTES);
-        assertThat(index.oldestLog()).contains("quiet");
-        assertSame(index, heap);
+        assertThat(state.batches().oldestLog()).contains("quiet");
+        assertSame(state, heap);
     }
 
     @Test
@@ -198,7 +198,7 @@ class IndexMaintenanceTest {
         start(10, 500);
         fill(20, 100);
         apply(new Command.Alter(name(1), 0, new LogSettings(1, 0, 100, 0)));
-        List<Command> expiry = index.expiry(lsn / 3, 100);
+        List<Command> expiry = state.retention().expiry(lsn / 3, 100);
         assertThat(expiry).hasSize(1);
         storage.refuse((_, kind, file) -> {
             throw new AssertionError(kind + " of " + file);
@@ -211,7 +211,7 @@ class IndexMaintenanceTest {
             append(100);
         }
         apply(new Command.Delete(name(1), 0));
-        index.capture().close();
+        state.capture().close();
     }
 
     @Test
@@ -225,7 +225,7 @@ class IndexMaintenanceTest {
             throw new AssertionError(kind + " of " + file);
         });
 
-        assertThat(index.expiry(lsn, 100)).isEmpty();
+        assertThat(state.retention().expiry(lsn, 100)).isEmpty();
     }
 
     @Test
@@ -234,12 +234,12 @@ class IndexMaintenanceTest {
         fill(30, 100);
         for (LogSettings settings : List.of(new LogSettings(2, 0, 0, 0), new LogSettings(0, 0, 100, 0))) {
             apply(new Command.Alter(name(1), 0, settings));
-            List<Command> expiry = index.expiry(lsn / 3, 100);
+            List<Command> expiry = state.retention().expiry(lsn / 3, 100);
             apply(new Command.Alter(
                     name(1), 0, new LogSettings(settings.maxAgeMs() * 99, 0, settings.maxBytes() * 999, 0)));
 
             assertThat(expiry).hasSize(1).allSatisfy(this::apply);
-            assertThat(index.describe(name(1)).orElseThrow().startOffset()).isZero();
+            assertThat(state.logs().describe(name(1)).orElseThrow().startOffset()).isZero();
         }
     }
 
@@ -253,7 +253,7 @@ class IndexMaintenanceTest {
 
         var image = new ByteArrayOutputStream();
         Map<String, byte[]> files;
-        try (ImageCapture capture = index.capture()) {
+        try (ImageCapture capture = state.capture()) {
             apply(new Command.Delete(name(3), 0));
             apply(new Command.Delete(name(20), 0));
             apply(new Command.Create(0, "later"));
@@ -271,10 +271,10 @@ class IndexMaintenanceTest {
         LogStateMachine loaded = LogStateMachine.load(new ByteArrayInputStream(image.toByteArray()));
         try (var _ = new IndexMaintenance(loaded, FaultyStorage.of(files), null, 300, () -> {})) {
             assertSame(loaded, expected);
-            assertThat(loaded.neededLsn()).isEqualTo(expected.neededLsn());
+            assertThat(loaded.batches().neededLsn()).isEqualTo(expected.batches().neededLsn());
         }
         maintain();
-        assertThat(storage.list()).as("the captured files are deleted now").hasSize(2 * index.fileCount());
+        assertThat(storage.list()).as("the captured files are deleted now").hasSize(2 * state.batches().fileCount());
     }
 
     @Test
@@ -285,8 +285,8 @@ class IndexMaintenanceTest {
         CompletableFuture<?> maintaining = repeat(done, () -> maintenance.step(Long.MAX_VALUE));
         Random choice = new Random(SEED);
         CompletableFuture<?> reading = repeat(done, () -> {
-            LogStateMachine.Span span =
-                    index.span(1 + choice.nextInt(3), 0, 2_000).orElseThrow();
+            Batches.Span span =
+                    state.batches().span(1 + choice.nextInt(3), 0, 2_000).orElseThrow();
             long next = span.log().startOffset();
             for (BatchLocation batch : span.batches()) {
                 assertThat(span.compaction().removed().skip(next)).isBetween(batch.baseOffset(), batch.endOffset() - 1);
@@ -302,7 +302,7 @@ class IndexMaintenanceTest {
             for (int round = 0; round < 25; round++) {
                 LogStateMachine expected =
                         LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(heap)));
-                try (ImageCapture capture = index.capture()) {
+                try (ImageCapture capture = state.capture()) {
                     var image = new ByteArrayOutputStream();
                     CompletableFuture<?> writing = repeat(done, () -> {
                         capture.writeTo(image);
@@ -311,7 +311,7 @@ class IndexMaintenanceTest {
                     for (int i = 0; i < 40; i++) {
                         append(10);
                         remove();
-                        assertThat(index.neededLsn()).isLessThanOrEqualTo(heap.neededLsn());
+                        assertThat(state.batches().neededLsn()).isLessThanOrEqualTo(heap.batches().neededLsn());
                     }
                     writing.join();
                     LogStateMachine loaded = LogStateMachine.load(new ByteArrayInputStream(image.toByteArray()));
@@ -327,8 +327,8 @@ class IndexMaintenanceTest {
         maintaining.join();
         reading.join();
         maintain();
-        assertSame(index, heap);
-        assertThat(index.neededLsn()).isEqualTo(heap.neededLsn());
+        assertSame(state, heap);
+        assertThat(state.batches().neededLsn()).isEqualTo(heap.batches().neededLsn());
     }
 
     /** Calls a task in a thread of its own until it returns null, or {@code done} is set. */
@@ -369,7 +369,7 @@ class IndexMaintenanceTest {
             files.values().remove(null);
 
             reopen(files);
-            assertSame(index, heap);
+            assertSame(state, heap);
             maintenance.files().forEach(file -> maintenance.verify(file, _ -> {}));
             maintain();
 
@@ -390,7 +390,7 @@ class IndexMaintenanceTest {
         requireNonNull(files.get(name + ".copy"))[200]++;
         reopen(files);
 
-        assertThatThrownBy(() -> index.locate(1, 0, Integer.MAX_VALUE))
+        assertThatThrownBy(() -> state.batches().locate(1, 0, Integer.MAX_VALUE))
                 .isInstanceOf(UncheckedIOException.class)
                 .hasMessageContaining(name)
                 .hasMessageContaining("block 0 is damaged");
@@ -398,9 +398,9 @@ class IndexMaintenanceTest {
         assertThat(maintenance.lostFiles()).containsExactly(name);
 
         fill(100, 100);
-        assertThat(index.batchesInHeap()).isLessThan(1000);
-        assertThat(index.locate(1, 0, 900)).isEqualTo(heap.locate(1, 0, 900));
-        assertThat(index.locate(1, end(1) / 2, 9000)).isEqualTo(heap.locate(1, end(1) / 2, 9000));
+        assertThat(state.batches().inHeap()).isLessThan(1000);
+        assertThat(state.batches().locate(1, 0, 900)).isEqualTo(heap.batches().locate(1, 0, 900));
+        assertThat(state.batches().locate(1, end(1) / 2, 9000)).isEqualTo(heap.batches().locate(1, end(1) / 2, 9000));
     }
 
     /** Starts with three files of one log, the first of which has lost its first block in both instances. */
@@ -422,12 +422,12 @@ class IndexMaintenanceTest {
         startWithALostBlock();
 
         apply(new Command.Trim(name(1), 0, end(1) / 2));
-        byte[] image = LogStateMachineModelTest.save(index);
+        byte[] image = LogStateMachineModelTest.save(state);
         maintain();
 
-        assertThat(index.neededLsn()).isEqualTo(heap.neededLsn());
+        assertThat(state.batches().neededLsn()).isEqualTo(heap.batches().neededLsn());
         assertThat(maintenance.lostFiles()).isEmpty();
-        assertSame(index, heap);
+        assertSame(state, heap);
         LogStateMachine loaded = LogStateMachine.load(new ByteArrayInputStream(image));
         try (var _ = new IndexMaintenance(loaded, FaultyStorage.of(storage.contents()), null, 1000, () -> {})) {
             assertSame(loaded, heap);
@@ -441,7 +441,7 @@ class IndexMaintenanceTest {
         apply(new Command.Delete(name(1), 0));
         maintain();
 
-        assertThat(index.neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
+        assertThat(state.batches().neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
         assertThat(storage.list()).isEmpty();
     }
 
@@ -451,7 +451,7 @@ class IndexMaintenanceTest {
 
         fill(2 * IndexMerge.WIDTH, 1000);
 
-        assertThat(index.fileCount()).isLessThan(IndexMerge.WIDTH);
+        assertThat(state.batches().fileCount()).isLessThan(IndexMerge.WIDTH);
     }
 
     @Test
@@ -467,7 +467,7 @@ class IndexMaintenanceTest {
         maintain();
 
         assertThat(maintenance.bytesOnDisk()).isEqualTo(2 * IndexFile.BLOCK_BYTES);
-        assertSame(index, heap);
+        assertSame(state, heap);
     }
 
     @Test
@@ -482,12 +482,12 @@ class IndexMaintenanceTest {
 
         assertThatThrownBy(this::maintain).isInstanceOf(StorageFullException.class);
         assertThat(storage.list()).isEmpty();
-        assertSame(index, heap);
+        assertSame(state, heap);
 
         storage.refuse((_, _, _) -> {});
         maintain();
-        assertThat(index.batchesInHeap()).isZero();
-        assertSame(index, heap);
+        assertThat(state.batches().inHeap()).isZero();
+        assertSame(state, heap);
     }
 
     @Test
@@ -507,14 +507,14 @@ class IndexMaintenanceTest {
             }
         };
         start(1, 10);
-        maintenance = new IndexMaintenance(index, counting, null, 10, () -> {});
+        maintenance = new IndexMaintenance(state, counting, null, 10, () -> {});
         for (int i = 0; i < 3 * IndexDirectory.MAX_OPEN; i++) {
             append(10);
             while (maintenance.step(0)) {} // no room for merges
         }
 
-        assertSame(index, heap);
-        assertThat(index.fileCount()).isEqualTo(3 * IndexDirectory.MAX_OPEN);
+        assertSame(state, heap);
+        assertThat(state.batches().fileCount()).isEqualTo(3 * IndexDirectory.MAX_OPEN);
         assertThat(open).hasValue(IndexDirectory.MAX_OPEN);
         maintenance.close();
         assertThat(open).hasValue(0);

@@ -42,19 +42,19 @@ class IndexRebuildTest {
     private int fetched;
 
     private final class Member {
-        LogStateMachine index = new LogStateMachine();
+        LogStateMachine state = new LogStateMachine();
         FaultyStorage storage = new FaultyStorage();
         IndexMaintenance files;
         int applied;
 
         Member(long heapBatches) throws IOException {
-            files = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
+            files = new IndexMaintenance(state, storage, null, heapBatches, () -> {});
             applyBelow(commands.size());
         }
 
         void applyBelow(long lsn) throws IOException {
             for (; applied < lsn; applied++) {
-                Result _ = index.apply(applied, commands.get(applied).encode());
+                Result _ = state.apply(applied, commands.get(applied).encode());
                 maintain();
             }
         }
@@ -66,7 +66,7 @@ class IndexRebuildTest {
         /** Damages a block in both instances of a file while the index is closed, and returns the name of the file. */
         String lose(int number, int block) throws Exception {
             String name = files.files().get(number);
-            byte[] image = LogStateMachineModelTest.save(index);
+            byte[] image = LogStateMachineModelTest.save(state);
             Map<String, byte[]> contents = new HashMap<>(storage.contents());
             for (String instance : List.of(name, name + IndexFile.COPY_SUFFIX)) {
                 if (block == WHOLE_FILE) {
@@ -83,9 +83,9 @@ class IndexRebuildTest {
         }
 
         void reopen(byte[] image, Map<String, byte[]> contents) throws Exception {
-            index = LogStateMachine.load(new ByteArrayInputStream(image));
+            state = LogStateMachine.load(new ByteArrayInputStream(image));
             storage = FaultyStorage.of(contents);
-            files = new IndexMaintenance(index, storage, null, Long.MAX_VALUE, () -> {});
+            files = new IndexMaintenance(state, storage, null, Long.MAX_VALUE, () -> {});
         }
 
         void rebuild(String name, LogStateMachine source, UnaryOperator<IndexPage> alter) throws IOException {
@@ -114,22 +114,22 @@ class IndexRebuildTest {
 
         void assertWhole() throws Exception {
             assertThat(files.lostFiles()).isEmpty();
-            assertSame(index);
-            assertThat(LogStateMachineModelTest.save(index)).isNotEmpty();
+            assertSame(state);
+            assertThat(LogStateMachineModelTest.save(state)).isNotEmpty();
             maintain();
-            assertThat(index.neededLsn()).isEqualTo(model.neededLsn());
-            assertThat(storage.list()).hasSize(2 * index.fileCount());
-            reopen(LogStateMachineModelTest.save(index), storage.durable());
-            assertSame(index);
+            assertThat(state.batches().neededLsn()).isEqualTo(model.batches().neededLsn());
+            assertThat(storage.list()).hasSize(2 * state.batches().fileCount());
+            reopen(LogStateMachineModelTest.save(state), storage.durable());
+            assertSame(state);
         }
     }
 
-    private void assertSame(LogStateMachine index) {
-        assertThat(index.list("", "", logs)).isEqualTo(model.list("", "", logs));
-        for (LogInfo log : model.list("", "", logs)) {
-            assertThat(index.details(log.name())).as("seed %d", SEED).isEqualTo(model.details(log.name()));
-            assertThat(index.locate(log.id(), 0, Integer.MAX_VALUE)
-                            .equals(model.locate(log.id(), 0, Integer.MAX_VALUE)))
+    private void assertSame(LogStateMachine state) {
+        assertThat(state.logs().list("", "", logs)).isEqualTo(model.logs().list("", "", logs));
+        for (LogInfo log : model.logs().list("", "", logs)) {
+            assertThat(state.logs().details(log.name())).as("seed %d", SEED).isEqualTo(model.logs().details(log.name()));
+            assertThat(state.batches().locate(log.id(), 0, Integer.MAX_VALUE)
+                            .equals(model.batches().locate(log.id(), 0, Integer.MAX_VALUE)))
                     .as("seed %d, batches of log %d", SEED, log.id())
                     .isTrue();
         }
@@ -156,7 +156,7 @@ class IndexRebuildTest {
     }
 
     private long end(long log) {
-        return model.describe("log-" + log).map(LogInfo::endOffset).orElse(0L);
+        return model.logs().describe("log-" + log).map(LogInfo::endOffset).orElse(0L);
     }
 
     private void removeSome() {
@@ -192,7 +192,7 @@ class IndexRebuildTest {
         damaged.applyBelow(commands.size() - (sourceIsAhead ? 4 : 0));
         source.applyBelow(commands.size() - (sourceIsAhead ? 0 : 4));
 
-        damaged.rebuild(name, source.index);
+        damaged.rebuild(name, source.state);
 
         assertThat(damaged.applied).isEqualTo(commands.size());
         damaged.assertWhole();
@@ -217,9 +217,9 @@ class IndexRebuildTest {
         String ofFirst = first.lose(0, 0);
         String ofSecond = second.lose(0, 3);
 
-        first.rebuild(ofFirst, second.index);
+        first.rebuild(ofFirst, second.state);
         assertThat(fetched).isBetween(1, 2999);
-        second.rebuild(ofSecond, first.index);
+        second.rebuild(ofSecond, first.state);
 
         first.assertWhole();
         second.assertWhole();
@@ -235,7 +235,7 @@ class IndexRebuildTest {
         String _ = source.lose(3, WHOLE_FILE);
 
         for (String name : lost) {
-            damaged.rebuild(name, source.index);
+            damaged.rebuild(name, source.state);
         }
 
         damaged.assertWhole();
@@ -268,12 +268,12 @@ class IndexRebuildTest {
         fill(2, 30, 100);
         Member alone = new Member(1000);
         String name = alone.lose(0, WHOLE_FILE);
-        assertThatThrownBy(() -> alone.rebuild(name, alone.index)).isInstanceOf(IOException.class);
+        assertThatThrownBy(() -> alone.rebuild(name, alone.state)).isInstanceOf(IOException.class);
 
         submit(new Command.Trim("log-1", 0, end(1) / 2));
         submit(new Command.Delete("log-2", 0));
         alone.applyBelow(commands.size());
-        alone.rebuild(name, alone.index);
+        alone.rebuild(name, alone.state);
 
         assertThat(fetched).isZero();
         alone.assertWhole();

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result;
@@ -18,7 +19,7 @@ final class IndexWithFiles {
     private IndexMaintenance maintenance;
     private long lsn;
     FaultyStorage storage = new FaultyStorage();
-    LogStateMachine index = new LogStateMachine();
+    LogStateMachine state = new LogStateMachine();
 
     IndexWithFiles(long heapBatches) throws IOException {
         this(heapBatches, StateVersion.latest());
@@ -26,12 +27,12 @@ final class IndexWithFiles {
 
     IndexWithFiles(long heapBatches, int version) throws IOException {
         this.heapBatches = heapBatches;
-        maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
+        maintenance = new IndexMaintenance(state, storage, null, heapBatches, () -> {});
         apply(new Command.Upgrade(version));
     }
 
     Result apply(Command command) {
-        return index.apply(lsn++, command.encode());
+        return state.apply(lsn++, command.encode());
     }
 
     /** Applies a command, and returns why it or its first batch was refused, or null. */
@@ -51,12 +52,12 @@ final class IndexWithFiles {
     /** Replaces the index with its image. The commands are applied after the capture, so the image must not have their effects. */
     void restart(Command... lost) throws IOException, MalformedException {
         var image = new ByteArrayOutputStream();
-        try (ImageCapture capture = index.capture()) {
+        try (ImageCapture capture = state.capture()) {
             List.of(lost).forEach(this::apply);
             capture.writeTo(image);
         }
-        index = LogStateMachine.load(new ByteArrayInputStream(image.toByteArray()));
+        state = LogStateMachine.load(new ByteArrayInputStream(image.toByteArray()));
         storage = FaultyStorage.of(storage.contents());
-        maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
+        maintenance = new IndexMaintenance(state, storage, null, heapBatches, () -> {});
     }
 }

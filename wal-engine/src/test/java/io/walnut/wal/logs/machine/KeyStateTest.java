@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 
 class KeyStateTest {
     private static final long WINDOW_MS = 1000;
-    private LogStateMachine index = new LogStateMachine();
+    private LogStateMachine state = new LogStateMachine();
     private long lsn;
     private long nowMs = 5000;
 
@@ -47,7 +47,7 @@ class KeyStateTest {
     }
 
     private Result apply(Command command) {
-        return index.apply(lsn++, command.encode());
+        return state.apply(lsn++, command.encode());
     }
 
     private AppendOutcome append(AppendItem item) {
@@ -62,10 +62,10 @@ class KeyStateTest {
 
     private void restart() throws Exception {
         var image = new ByteArrayOutputStream();
-        index.save(image);
-        index = LogStateMachine.load(new ByteArrayInputStream(image.toByteArray()));
+        state.save(image);
+        state = LogStateMachine.load(new ByteArrayInputStream(image.toByteArray()));
         var again = new ByteArrayOutputStream();
-        index.save(again);
+        state.save(again);
         assertThat(again.toByteArray()).isEqualTo(image.toByteArray());
     }
 
@@ -82,7 +82,7 @@ class KeyStateTest {
     private AppendItem conditional(int fingerprint, long expected, long found) {
         return plain(1, 1)
                 .withKeys(new KeyChecks(
-                        null, new KeyChecks.Condition(fingerprint, expected, found, index.keyWriteCount()), null));
+                        null, new KeyChecks.Condition(fingerprint, expected, found, state.keys().writeCount()), null));
     }
 
     private static AppendItem once(long logId, long id, long content, long storedEnd, @Nullable FirstAppend earlier) {
@@ -114,7 +114,7 @@ class KeyStateTest {
             assertThat(Command.decode(bytes)).isEqualTo(command);
             assertThat(command.stateVersion()).isEqualTo(checks.isEmpty() ? 1 : 3);
             bytes.put(random.nextInt(10, bytes.limit()), (byte) random.nextInt());
-            assertThat(index.apply(lsn++, bytes)).isInstanceOfAny(Result.Appends.class, Result.Rejected.class);
+            assertThat(state.apply(lsn++, bytes)).isInstanceOfAny(Result.Appends.class, Result.Rejected.class);
         }
     }
 
@@ -175,19 +175,19 @@ class KeyStateTest {
         assertThat(refusal(once(-1))).isEqualTo(Reason.TOO_MANY_KEYS);
         assertThat(append(once(0))).isEqualTo(new Appended(0, 2, nowMs, true));
 
-        LogInfo internal = index.idempotencyLog().orElseThrow();
-        FirstAppend first = index.firstAppendsToStore(0, 1).getFirst();
+        LogInfo internal = state.keys().idempotencyLog().orElseThrow();
+        FirstAppend first = state.keys().firstAppendsToStore(0, 1).getFirst();
         append(plain(internal.id(), 1));
         assertThat(append(once(-1))).isInstanceOf(Appended.class);
         restart();
 
         assertThat(refusal(once(0))).as("looked up before it was stored").isEqualTo(Reason.STALE_LOOKUP);
         assertThat(append(once(1, 0, 0, 1, first))).isEqualTo(new Appended(0, 2, nowMs, true));
-        assertThat(index.firstAppendsToStore(1, 1).getFirst().firstOffset()).isEqualTo(2);
-        assertThat(index.list("", "", 10)).extracting(LogInfo::name).containsExactly("a", "b");
+        assertThat(state.keys().firstAppendsToStore(1, 1).getFirst().firstOffset()).isEqualTo(2);
+        assertThat(state.logs().list("", "", 10)).extracting(LogInfo::name).containsExactly("a", "b");
         assertThat(apply(new Command.Delete(internal.name(), internal.id()))).isInstanceOf(Result.Rejected.class);
-        assertThat(index.dueLogs(nowMs + WINDOW_MS)).isEmpty();
-        assertThat(index.dueLogs(nowMs + 2 * WINDOW_MS))
+        assertThat(state.retention().dueLogs(nowMs + WINDOW_MS)).isEmpty();
+        assertThat(state.retention().dueLogs(nowMs + 2 * WINDOW_MS))
                 .extracting(Command.Retain.Due::logId)
                 .containsExactly(internal.id());
     }
@@ -197,8 +197,8 @@ class KeyStateTest {
         append(once(1));
         var move = List.of(new Command.CursorMove(1, "c", 0, 1, 0));
         apply(new Command.Transaction(nowMs, List.of(plain(2, 1), once(1, 1, 99, 0, null)), move));
-        assertThat(index.cursors("a")).isEmpty();
-        assertThat(index.describe("b").orElseThrow().endOffset()).isZero();
+        assertThat(state.logs().cursors("a")).isEmpty();
+        assertThat(state.logs().describe("b").orElseThrow().endOffset()).isZero();
 
         var both = new Command.Transaction(
                 nowMs, List.of(new AppendItem(2, 5, 1, 0, 1, 0, ByteBuffer.allocate(1)), once(1)), move);
@@ -207,7 +207,7 @@ class KeyStateTest {
                     .isEqualTo(new Result.Appends(
                             List.of(new Appended(0, 1, nowMs, retry), new Appended(0, 2, nowMs, true))));
         }
-        assertThat(index.details("a").orElseThrow().cursors()).containsEntry("c", 1L);
+        assertThat(state.logs().details("a").orElseThrow().cursors()).containsEntry("c", 1L);
     }
 
     @Test
@@ -227,9 +227,9 @@ class KeyStateTest {
         apply(new Command.Append(nowMs + 100 * WINDOW_MS, List.of(plain(2, 1))));
         apply(new Command.Rewind(++nowMs));
 
-        append(plain(index.idempotencyLog().orElseThrow().id(), 1));
+        append(plain(state.keys().idempotencyLog().orElseThrow().id(), 1));
 
-        long id = index.idempotencyLog().orElseThrow().id();
-        assertThat(index.settings(id).maxAgeMs()).isBetween(WINDOW_MS, 2 * WINDOW_MS);
+        long id = state.keys().idempotencyLog().orElseThrow().id();
+        assertThat(state.logs().settings(id).maxAgeMs()).isBetween(WINDOW_MS, 2 * WINDOW_MS);
     }
 }

@@ -53,7 +53,7 @@ class LargeArchiveTest {
                 Storage files = FileChannelStorage.at(directory.resolve("index"), false)) {
             PagedArchive archive = new InFile(wal);
             try (var maintenance =
-                    new IndexMaintenance(archive.index, files, null, IndexMaintenance.HEAP_BATCHES, () -> {})) {
+                    new IndexMaintenance(archive.state, files, null, IndexMaintenance.HEAP_BATCHES, () -> {})) {
                 var planner = new PagePlanner(IndexMaintenance.HEAP_BATCHES / 5, 1 << 20, 4 << 20);
                 archive.create(LOGS);
                 fill(archive, planner, maintenance);
@@ -102,7 +102,7 @@ class LargeArchiveTest {
     private void report(String when, PagedArchive archive, long emptyHeap) throws IOException {
         long begin = threads.getCurrentThreadCpuTime();
         long[] imageBytes = {0};
-        try (ImageCapture capture = archive.index.capture()) {
+        try (ImageCapture capture = archive.state.capture()) {
             note("capture", begin);
             capture.writeTo(new OutputStream() {
                 @Override
@@ -120,13 +120,13 @@ class LargeArchiveTest {
         System.out.printf(
                 "%s: %,d packs; heap %,d MB, counted %,d MB; image %,d MB; %s; longest pauses in microseconds %s%n",
                 when,
-                archive.index.archive().packCount(),
+                archive.state.archive().packCount(),
                 heap / 1_000_000,
-                archive.index.heapUsage().bytes() / 1_000_000,
+                archive.state.heapUsage().bytes() / 1_000_000,
                 imageBytes[0] / 1_000_000,
-                LargestLogs.of(archive.index, 1),
+                LargestLogs.of(archive.state, 1),
                 longestMicros);
-        assertThat(Math.max(heap, archive.index.heapUsage().bytes())).isLessThan(HEAP_BYTES);
+        assertThat(Math.max(heap, archive.state.heapUsage().bytes())).isLessThan(HEAP_BYTES);
     }
 
     private void note(String what, long beginNanos) {

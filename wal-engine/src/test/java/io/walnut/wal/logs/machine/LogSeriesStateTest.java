@@ -14,13 +14,13 @@ class LogSeriesStateTest {
     @ParameterizedTest
     @CsvSource({"0, 3, true", "1, 3, false", "0, 2, false", "0, 4, false", "0, 0, false"})
     void aSeriesIsCurrentIfTheStateWouldDeleteIt(int idDistance, int count, boolean current) {
-        var index = new LogStateMachine();
-        Result _ = index.apply(0, new Command.Upgrade(StateVersion.latest()).encode());
-        Result _ = index.apply(1, new Command.CreateSeries(1, "t", 3, Map.of(), "").encode());
-        var series = new LogSeries("t", index.describe("t/0").orElseThrow().id() + idDistance, count);
+        var state = new LogStateMachine();
+        Result _ = state.apply(0, new Command.Upgrade(StateVersion.latest()).encode());
+        Result _ = state.apply(1, new Command.CreateSeries(1, "t", 3, Map.of(), "").encode());
+        var series = new LogSeries("t", state.logs().describe("t/0").orElseThrow().id() + idDistance, count);
 
-        assertThat(series.isCurrent(index)).isEqualTo(current);
-        Result _ = index.apply(2, new Command.DeleteSeries(series).encode());
-        assertThat(index.describe("t/0").isEmpty()).isEqualTo(current);
+        assertThat(series.isCurrent(state.logs())).isEqualTo(current);
+        Result _ = state.apply(2, new Command.DeleteSeries(series).encode());
+        assertThat(state.logs().describe("t/0").isEmpty()).isEqualTo(current);
     }
 }

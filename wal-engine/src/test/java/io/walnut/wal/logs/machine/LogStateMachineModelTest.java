@@ -59,66 +59,66 @@ class LogStateMachineModelTest {
     private static void round(long seed) throws Exception {
         Random random = new Random(seed);
         NaiveLogs model = new NaiveLogs();
-        LogStateMachine index = new LogStateMachine();
+        LogStateMachine state = new LogStateMachine();
         List<Applied> history = new ArrayList<>();
         long lsn = random.nextInt(10);
         // In turn: the version before index files, the current one in the heap alone, and with files.
         int version = seed % 3 == 0 ? StateVersion.SETTINGS : StateVersion.latest();
         long heapBatches = seed % 3 == 2 ? 1 + random.nextInt(30) : Long.MAX_VALUE;
         Storage storage = new FaultyStorage();
-        var maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
+        var maintenance = new IndexMaintenance(state, storage, null, heapBatches, () -> {});
         Command upgrade = new Command.Upgrade(version);
         history.add(new Applied(lsn, upgrade.encode()));
-        assertThat(index.apply(lsn, upgrade.encode())).isEqualTo(model.apply(lsn, upgrade));
+        assertThat(state.apply(lsn, upgrade.encode())).isEqualTo(model.apply(lsn, upgrade));
         for (int step = 0; step < STEPS; step++) {
             lsn += 1 + (random.nextInt(50) == 0 ? random.nextInt(100_000) : 0);
             Command command = command(random, model);
             if (command instanceof Command.Expire expire && random.nextInt(4) > 0) {
-                command = index.expiry(expire.timestampMs(), 2).stream()
+                command = state.retention().expiry(expire.timestampMs(), 2).stream()
                         .findFirst()
                         .orElse(command);
             }
             history.add(new Applied(lsn, command.encode()));
 
-            Result result = index.apply(lsn, command.encode());
+            Result result = state.apply(lsn, command.encode());
 
             assertThat(withoutText(result)).as("step %d, %s", step, command).isEqualTo(model.apply(lsn, command));
             assertThat(Result.decode(result.encode())).isEqualTo(result);
             for (int i = random.nextInt(8) / 5; i > 0; i--) {
                 boolean _ = maintenance.step(Long.MAX_VALUE);
             }
-            if (index.withRemovals.isEmpty()) {
-                assertThat(index.neededLsn()).as("needed at step %d", step).isEqualTo(model.neededLsn());
+            if (state.withRemovals.isEmpty()) {
+                assertThat(state.batches().neededLsn()).as("needed at step %d", step).isEqualTo(model.neededLsn());
             } else {
-                assertThat(index.neededLsn()).as("needed at step %d", step).isLessThanOrEqualTo(model.neededLsn());
+                assertThat(state.batches().neededLsn()).as("needed at step %d", step).isLessThanOrEqualTo(model.neededLsn());
             }
-            look(random, index, model);
-            HeapUsage heap = index.heapUsage();
+            look(random, state, model);
+            HeapUsage heap = state.heapUsage();
             assertThat(Stream.of(heap.logs(), heap.cursors(), heap.producers(), heap.compactedRanges())
                             .map(HeapUsage.Amount::count))
                     .as("items at step %d", step)
                     .isEqualTo(model.counts());
             if (random.nextInt(200) == 0) {
-                byte[] image = save(index);
-                index = LogStateMachine.load(new ByteArrayInputStream(image));
+                byte[] image = save(state);
+                state = LogStateMachine.load(new ByteArrayInputStream(image));
                 maintenance.close();
-                maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
-                assertThat(index.neededLsn()).isEqualTo(model.neededLsn());
-                assertThat(save(index)).as("image of the image, step %d", step).isEqualTo(image);
+                maintenance = new IndexMaintenance(state, storage, null, heapBatches, () -> {});
+                assertThat(state.batches().neededLsn()).isEqualTo(model.neededLsn());
+                assertThat(save(state)).as("image of the image, step %d", step).isEqualTo(image);
             }
         }
-        lookAtAll(index, model);
+        lookAtAll(state, model);
         LogStateMachine replayed = new LogStateMachine();
         history.forEach(applied -> replayed.apply(applied.lsn, applied.command));
         lookAtAll(replayed, model);
         if (heapBatches == Long.MAX_VALUE) {
             assertThat(save(replayed))
                     .as("image after a replay without reloads")
-                    .isEqualTo(save(index));
+                    .isEqualTo(save(state));
         } else {
-            assertThat(index.files().endLsn).as("batches were moved to files").isPositive();
+            assertThat(state.files().endLsn).as("batches were moved to files").isPositive();
         }
-        for (LogInfo log : replayed.list("", "", Integer.MAX_VALUE)) {
+        for (LogInfo log : replayed.logs().list("", "", Integer.MAX_VALUE)) {
             replayed.apply(++lsn, new Command.Delete(log.name(), log.id()).encode());
         }
         assertThat(replayed.heapUsage().bytes()).as("heap without logs").isZero();
@@ -274,33 +274,33 @@ class LogStateMachineModelTest {
                 leaseEpoch(random, model, name, cursor));
     }
 
-    private static void look(Random random, LogStateMachine index, NaiveLogs model) {
+    private static void look(Random random, LogStateMachine state, NaiveLogs model) {
         long id = random.nextLong(0, model.lastId() + 2);
         long offset = random.nextLong(0, model.longest() + 2);
         int limit = 1 + random.nextInt(5);
-        assertThat(index.locate(id, offset, limit))
+        assertThat(state.batches().locate(id, offset, limit))
                 .as("log %d, offset %d, limit %d", id, offset, limit)
                 .isEqualTo(model.locate(id, offset, limit));
         String name = "log-" + random.nextInt(6);
-        assertThat(index.details(name)).isEqualTo(Optional.ofNullable(model.details(name)));
-        assertThat(index.cursors(name)).isEqualTo(model.cursors(name));
+        assertThat(state.logs().details(name)).isEqualTo(Optional.ofNullable(model.details(name)));
+        assertThat(state.logs().cursors(name)).isEqualTo(model.cursors(name));
         long time = model.timeMs() - random.nextLong(-10, 100_000);
-        index.offsetAt(model.id(name), time)
+        state.batches().offsetAt(model.id(name), time)
                 .ifPresent(found -> assertThat(found)
                         .as("log %s at %d", name, time)
                         .isEqualTo(model.offsetAt(model.id(name), time)));
         if (random.nextInt(10) == 0) {
-            assertThat(index.due(time)).as("due at %d", time).isEqualTo(model.due(time));
+            assertThat(state.retention().due(time)).as("due at %d", time).isEqualTo(model.due(time));
         }
-        index.span(id, offset, limit).ifPresent(span -> {
+        state.batches().span(id, offset, limit).ifPresent(span -> {
             assertThat(span.compaction().removed()).isEqualTo(model.removed(id));
-            assertThat(index.policy(id)).isEqualTo(model.policy(id));
+            assertThat(state.logs().policy(id)).isEqualTo(model.policy(id));
         });
         if (random.nextInt(20) == 0) {
-            long from = random.nextLong(index.nextLsn() + 1);
-            long to = from + random.nextLong(index.nextLsn() + 1);
+            long from = random.nextLong(state.nextLsn() + 1);
+            long to = from + random.nextLong(state.nextLsn() + 1);
             List<BatchLocation> visited = new ArrayList<>();
-            index.eachBatch(from, to, (_, batch) -> visited.add(batch));
+            state.batches().eachBatch(from, to, (_, batch) -> visited.add(batch));
             assertThat(visited)
                     .isEqualTo(LongStream.rangeClosed(1, model.lastId())
                             .boxed()
@@ -309,13 +309,13 @@ class LogStateMachineModelTest {
                             .toList());
         }
         String after = "log-" + random.nextInt(6);
-        assertThat(index.list("log-", after, limit)).isEqualTo(model.list("log-", after, limit));
+        assertThat(state.logs().list("log-", after, limit)).isEqualTo(model.list("log-", after, limit));
     }
 
-    private static void lookAtAll(LogStateMachine index, NaiveLogs model) {
-        assertThat(index.list("", "", Integer.MAX_VALUE)).isEqualTo(model.list("", "", Integer.MAX_VALUE));
-        for (LogInfo log : index.list("", "", Integer.MAX_VALUE)) {
-            assertThat(index.locate(log.id(), 0, Integer.MAX_VALUE))
+    private static void lookAtAll(LogStateMachine state, NaiveLogs model) {
+        assertThat(state.logs().list("", "", Integer.MAX_VALUE)).isEqualTo(model.list("", "", Integer.MAX_VALUE));
+        for (LogInfo log : state.logs().list("", "", Integer.MAX_VALUE)) {
+            assertThat(state.batches().locate(log.id(), 0, Integer.MAX_VALUE))
                     .isEqualTo(model.locate(log.id(), 0, Integer.MAX_VALUE));
         }
     }
@@ -341,9 +341,9 @@ class LogStateMachineModelTest {
                 rejection.reason(), "", rejection.startOffset(), rejection.endOffset(), rejection.expected());
     }
 
-    static byte[] save(LogStateMachine index) throws Exception {
+    static byte[] save(LogStateMachine state) throws Exception {
         ByteArrayOutputStream image = new ByteArrayOutputStream();
-        index.save(image);
+        state.save(image);
         return image.toByteArray();
     }
 }

@@ -24,15 +24,15 @@ class LogStateMachineSizeTest {
     @Test
     void anIdleLogCostsUnder200BytesBesideItsName() {
         long before = usedBytes();
-        LogStateMachine index = new LogStateMachine();
+        LogStateMachine state = new LogStateMachine();
         for (int i = 0; i < LOGS; i++) {
-            index.apply(i, new Command.Create(1000, "log-%07d".formatted(i)).encode());
+            state.apply(i, new Command.Create(1000, "log-%07d".formatted(i)).encode());
         }
         long name = 24 + 16 + 16; // a String and its bytes, 11 characters, as the heap rounds them
         long each = (usedBytes() - before) / LOGS - name;
         System.out.println("idle log: " + each + " bytes beside its name of " + name);
         assertThat(each).isLessThan(200);
-        assertThat(index.size()).isEqualTo(LOGS);
+        assertThat(state.logs().size()).isEqualTo(LOGS);
     }
 
     @Test
@@ -44,17 +44,17 @@ class LogStateMachineSizeTest {
 
     private static long bytesOfALogWithOneBatch(long producer) {
         long before = usedBytes();
-        LogStateMachine index = new LogStateMachine();
+        LogStateMachine state = new LogStateMachine();
         long now = 1_800_000_000_000L;
         for (int i = 1; i <= LOGS; i++) {
-            index.apply(2L * i, new Command.Create(now, "log-%07d".formatted(i)).encode());
-            index.apply(2L * i + 1, stamped(now, i, producer));
+            state.apply(2L * i, new Command.Create(now, "log-%07d".formatted(i)).encode());
+            state.apply(2L * i + 1, stamped(now, i, producer));
         }
         long each = (usedBytes() - before) / LOGS - "log-0000000".length();
         System.out.println(
                 "idle log with producer " + producer + ": " + each + " bytes beside the characters of its name");
-        index.apply(3L * LOGS, stamped(now, 1, producer));
-        assertThat(index.describe("log-0000001").orElseThrow().endOffset())
+        state.apply(3L * LOGS, stamped(now, 1, producer));
+        assertThat(state.logs().describe("log-0000001").orElseThrow().endOffset())
                 .as("after a retry")
                 .isEqualTo(producer == 0 ? 2 : 1);
         return each;
@@ -67,15 +67,15 @@ class LogStateMachineSizeTest {
 
     @Test
     void aBatchCostsAFewBytes() throws Exception {
-        LogStateMachine index = new LogStateMachine();
-        index.apply(0, new Command.Create(1000, "a").encode());
+        LogStateMachine state = new LogStateMachine();
+        state.apply(0, new Command.Create(1000, "a").encode());
         long before = usedBytes();
         for (int i = 1; i <= BATCHES; i++) {
-            index.apply(i, append(1000 + i / 10, 1 + i % 100));
+            state.apply(i, append(1000 + i / 10, 1 + i % 100));
         }
         double each = (double) (usedBytes() - before) / BATCHES;
         long[] written = new long[1];
-        index.save(new OutputStream() {
+        state.save(new OutputStream() {
             @Override
             public void write(int b) {
                 written[0]++;
@@ -92,18 +92,18 @@ class LogStateMachineSizeTest {
 
     @Test
     void aReaderSeesABatchWhollyOrNotAtAll() throws Exception {
-        LogStateMachine index = new LogStateMachine();
-        index.apply(0, new Command.Create(1000, "a").encode());
+        LogStateMachine state = new LogStateMachine();
+        state.apply(0, new Command.Create(1000, "a").encode());
         AtomicBoolean stop = new AtomicBoolean();
         AtomicReference<Throwable> failure = new AtomicReference<>();
         Thread reader = Thread.ofPlatform().start(() -> {
             try {
                 long end = 0;
                 while (!stop.get()) {
-                    LogInfo info = index.describe("a").orElseThrow();
+                    LogInfo info = state.logs().describe("a").orElseThrow();
                     assertThat(info.endOffset()).isGreaterThanOrEqualTo(end);
                     end = info.endOffset();
-                    List<BatchLocation> tail = index.locate(1, Math.max(0, end - 3), Integer.MAX_VALUE);
+                    List<BatchLocation> tail = state.batches().locate(1, Math.max(0, end - 3), Integer.MAX_VALUE);
                     if (end > 0) {
                         assertThat(tail).isNotEmpty();
                         assertThat(tail.getLast().endOffset()).isGreaterThanOrEqualTo(end);
@@ -118,7 +118,7 @@ class LogStateMachineSizeTest {
             }
         });
         for (int i = 1; i <= 200_000 && failure.get() == null; i++) {
-            index.apply(i, append(1000, 3));
+            state.apply(i, append(1000, 3));
         }
         stop.set(true);
         reader.join();

@@ -47,7 +47,7 @@ class LogStateMachineTest {
                     + ("e807" + "00" + "800a" + "00" + "05" + "01" + "0001" + "72" + "00")
                     + "05ddf5b9";
 
-    private final LogStateMachine index = new LogStateMachine();
+    private final LogStateMachine state = new LogStateMachine();
     private long lsn;
 
     @Test
@@ -55,8 +55,8 @@ class LogStateMachineTest {
         LogInfo created = create("orders/eu");
 
         assertThat(created).isEqualTo(new LogInfo(1, "orders/eu", 0, 0, false, 1000, 0));
-        assertThat(index.describe("orders/eu")).contains(created);
-        assertThat(index.neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
+        assertThat(state.logs().describe("orders/eu")).contains(created);
+        assertThat(state.batches().neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
     }
 
     @Test
@@ -73,7 +73,7 @@ class LogStateMachineTest {
             Result result = apply(new Command.Create(1000, name));
             assertThat(reason(result)).as(name).isEqualTo(Reason.INVALID_NAME);
         }
-        assertThat(index.size()).isZero();
+        assertThat(state.logs().size()).isZero();
     }
 
     @Test
@@ -89,11 +89,11 @@ class LogStateMachineTest {
                         new Appended(0, 3, 5000, false),
                         new Appended(0, 2, 5000, false),
                         new Appended(3, 4, 5000, false));
-        assertThat(index.locate(a.id(), 0, 10))
+        assertThat(state.batches().locate(a.id(), 0, 10))
                 .containsExactly(
                         new BatchLocation(first, 0, 0, 3, 5000, 3), new BatchLocation(first, 2, 3, 1, 5000, 3));
-        assertThat(index.locate(a.id(), 2, 1)).containsExactly(new BatchLocation(first, 0, 0, 3, 5000, 3));
-        assertThat(index.locate(a.id(), 4, 1)).isEmpty();
+        assertThat(state.batches().locate(a.id(), 2, 1)).containsExactly(new BatchLocation(first, 0, 0, 3, 5000, 3));
+        assertThat(state.batches().locate(a.id(), 4, 1)).isEmpty();
     }
 
     @Test
@@ -111,12 +111,12 @@ class LogStateMachineTest {
             lsn += i % 300;
             append(5000 + i, item(a, 1 + i % 5));
         }
-        List<BatchLocation> all = index.locate(a.id(), 0, Integer.MAX_VALUE);
+        List<BatchLocation> all = state.batches().locate(a.id(), 0, Integer.MAX_VALUE);
 
         assertThat(all).hasSize(1000);
         for (BatchLocation batch : all) {
             for (long offset = batch.baseOffset(); offset < batch.endOffset(); offset++) {
-                assertThat(index.locate(a.id(), offset, 1)).containsExactly(batch);
+                assertThat(state.batches().locate(a.id(), offset, 1)).containsExactly(batch);
             }
         }
     }
@@ -127,18 +127,18 @@ class LogStateMachineTest {
         for (int i = 0; i < 200; i++) {
             append(5000, item(a, 2));
         }
-        long first = index.locate(a.id(), 0, 1).getFirst().lsn();
-        assertThat(index.neededLsn()).isEqualTo(first);
+        long first = state.batches().locate(a.id(), 0, 1).getFirst().lsn();
+        assertThat(state.batches().neededLsn()).isEqualTo(first);
 
         apply(new Command.Trim("a", Command.ANY_LOG, 101));
 
-        assertThat(index.describe("a").orElseThrow().startOffset()).isEqualTo(101);
-        assertThat(index.neededLsn()).isEqualTo(first + 50);
-        assertThat(index.locate(a.id(), 0, 1).getFirst().baseOffset()).isEqualTo(100);
+        assertThat(state.logs().describe("a").orElseThrow().startOffset()).isEqualTo(101);
+        assertThat(state.batches().neededLsn()).isEqualTo(first + 50);
+        assertThat(state.batches().locate(a.id(), 0, 1).getFirst().baseOffset()).isEqualTo(100);
         assertThat(reason(apply(new Command.Trim("a", Command.ANY_LOG, 401)))).isEqualTo(Reason.OFFSET_BEYOND_END);
 
         apply(new Command.Trim("a", Command.ANY_LOG, 400));
-        assertThat(index.neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
+        assertThat(state.batches().neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
         assertThat(append(5000, item(a, 1))).containsExactly(new Appended(400, 401, 5000, false));
     }
 
@@ -152,8 +152,8 @@ class LogStateMachineTest {
 
         apply(new Command.Delete("a", Command.ANY_LOG));
 
-        assertThat(index.neededLsn()).isEqualTo(second);
-        assertThat(index.describe("a")).isEmpty();
+        assertThat(state.batches().neededLsn()).isEqualTo(second);
+        assertThat(state.logs().describe("a")).isEmpty();
         assertThat(append(5000, item(a, 1)).getFirst()).isInstanceOf(NotAppended.class);
     }
 
@@ -178,7 +178,7 @@ class LogStateMachineTest {
         AppendOutcome outcome = append(5000, item(a, 1)).getFirst();
 
         assertThat(((NotAppended) outcome).rejection().reason()).isEqualTo(Reason.LOG_SEALED);
-        assertThat(index.locate(a.id(), 0, 10)).hasSize(1);
+        assertThat(state.batches().locate(a.id(), 0, 10)).hasSize(1);
     }
 
     @Test
@@ -201,7 +201,7 @@ class LogStateMachineTest {
 
         assertThat(refused.rejection().reason()).isEqualTo(Reason.OUT_OF_SEQUENCE);
         assertThat(refused.rejection().expected()).isEqualTo(2);
-        assertThat(index.describe("a").orElseThrow().endOffset()).isEqualTo(2);
+        assertThat(state.logs().describe("a").orElseThrow().endOffset()).isEqualTo(2);
     }
 
     @Test
@@ -244,11 +244,11 @@ class LogStateMachineTest {
                 new Command.Trim("a", old.id(), 2))) {
             assertThat(reason(apply(late))).isEqualTo(Reason.LOG_NOT_FOUND);
         }
-        assertThat(index.describe("a")).contains(new LogInfo(current.id(), "a", 0, 3, false, 1000, 5000));
+        assertThat(state.logs().describe("a")).contains(new LogInfo(current.id(), "a", 0, 3, false, 1000, 5000));
 
         assertThat(apply(new Command.Trim("a", current.id(), 2))).isInstanceOf(Result.Done.class);
         assertThat(apply(new Command.Seal("a", current.id()))).isInstanceOf(Result.Done.class);
-        assertThat(index.describe("a")).contains(new LogInfo(current.id(), "a", 2, 3, true, 1000, 5000));
+        assertThat(state.logs().describe("a")).contains(new LogInfo(current.id(), "a", 2, 3, true, 1000, 5000));
     }
 
     @Test
@@ -283,9 +283,9 @@ class LogStateMachineTest {
             create(name);
         }
 
-        assertThat(index.list("b/", "", 2)).extracting(LogInfo::name).containsExactly("b/1", "b/2");
-        assertThat(index.list("b/", "b/2", 2)).extracting(LogInfo::name).containsExactly("b/3");
-        assertThat(index.list("", "b/3", 10)).extracting(LogInfo::name).containsExactly("c");
+        assertThat(state.logs().list("b/", "", 2)).extracting(LogInfo::name).containsExactly("b/1", "b/2");
+        assertThat(state.logs().list("b/", "b/2", 2)).extracting(LogInfo::name).containsExactly("b/3");
+        assertThat(state.logs().list("", "b/3", 10)).extracting(LogInfo::name).containsExactly("c");
     }
 
     @Test
@@ -295,24 +295,24 @@ class LogStateMachineTest {
         for (int i = 0; i < 300; i++) {
             append(
                     5000 + i,
-                    item(a, 1 + i % 3, 7, 0, index.describe("a").orElseThrow().endOffset()));
+                    item(a, 1 + i % 3, 7, 0, state.logs().describe("a").orElseThrow().endOffset()));
         }
         apply(new Command.Trim("a", Command.ANY_LOG, 77));
         apply(new Command.Seal("empty", Command.ANY_LOG));
-        byte[] image = save(index);
+        byte[] image = save(state);
 
         LogStateMachine loaded = LogStateMachine.load(new ByteArrayInputStream(image));
 
         assertThat(save(loaded)).isEqualTo(image);
-        assertThat(loaded.neededLsn()).isEqualTo(index.neededLsn());
-        assertThat(loaded.locate(a.id(), 0, Integer.MAX_VALUE)).isEqualTo(index.locate(a.id(), 0, Integer.MAX_VALUE));
+        assertThat(loaded.batches().neededLsn()).isEqualTo(state.batches().neededLsn());
+        assertThat(loaded.batches().locate(a.id(), 0, Integer.MAX_VALUE)).isEqualTo(state.batches().locate(a.id(), 0, Integer.MAX_VALUE));
         ByteBuffer next = new Command.Append(
                         9000,
                         List.of(item(
-                                a, 2, 7, 0, index.describe("a").orElseThrow().endOffset())))
+                                a, 2, 7, 0, state.logs().describe("a").orElseThrow().endOffset())))
                 .encode();
-        assertThat(loaded.apply(lsn, next)).isEqualTo(index.apply(lsn, next));
-        assertThat(save(loaded)).isEqualTo(save(index));
+        assertThat(loaded.apply(lsn, next)).isEqualTo(state.apply(lsn, next));
+        assertThat(save(loaded)).isEqualTo(save(state));
     }
 
     @Test
@@ -320,7 +320,7 @@ class LogStateMachineTest {
         LogInfo a = create("a");
         append(5000, item(a, 1, 7, 0, 0));
         append(5001, item(a, 2, 7, 0, 1));
-        byte[] image = save(index);
+        byte[] image = save(state);
 
         for (int bit = 0; bit < image.length * Byte.SIZE; bit++) {
             byte[] damaged = image.clone();
@@ -340,11 +340,11 @@ class LogStateMachineTest {
     /** Damage is met before the checksum: who reads must be able to go on with an older image. */
     @Test
     void anImageWithTwoLogsOfOneNameOrIdIsMalformed() throws Exception {
-        LogStateMachine index = new LogStateMachine();
+        LogStateMachine state = new LogStateMachine();
         for (String name : List.of("one/b", "one/c", "one/d")) {
-            index.apply(1, new Command.Create(5, name).encode());
+            state.apply(1, new Command.Create(5, name).encode());
         }
-        byte[] image = save(index);
+        byte[] image = save(state);
         for (int bit = 0; bit < 8 * image.length; bit++) {
             byte[] damaged = image.clone();
             damaged[bit / 8] ^= (byte) (1 << bit % 8);
@@ -394,8 +394,8 @@ class LogStateMachineTest {
         apply(new Command.Fence("b/c", Command.ANY_LOG, 5));
         apply(new Command.CommitCursor("b/c", Command.ANY_LOG, "r", 0));
 
-        assertThat(HexFormat.of().formatHex(save(index))).isEqualTo(GOLDEN_IMAGE);
-        assertThat(save(load(GOLDEN_IMAGE))).isEqualTo(save(index));
+        assertThat(HexFormat.of().formatHex(save(state))).isEqualTo(GOLDEN_IMAGE);
+        assertThat(save(load(GOLDEN_IMAGE))).isEqualTo(save(state));
     }
 
     @Test
@@ -413,18 +413,18 @@ class LogStateMachineTest {
         String golden = "574c4f475303000000000000000200000000000013880000000101000161e8078827000406010301"
                 + "01038827030100000000000000070000000100020100000000020000000000000001000172000000"
                 + "017705f02e010002000000010002040506c100f841";
-        assertThat(HexFormat.of().formatHex(save(index))).isEqualTo(golden);
-        assertThat(save(load(golden))).isEqualTo(save(index));
+        assertThat(HexFormat.of().formatHex(save(state))).isEqualTo(golden);
+        assertThat(save(load(golden))).isEqualTo(save(state));
     }
 
     @Test
     void anImageOfVersion1IsReadAndKnowsNoBytes() throws Exception {
         LogStateMachine old = load(OLD_IMAGE);
 
-        assertThat(old.describe("a")).contains(new LogInfo(1, "a", 1, 303, false, 1000, 5001));
-        assertThat(old.locate(1, 3, 1)).containsExactly(new BatchLocation(3, 1, 3, 300, 5001, 0));
-        assertThat(old.details("a").orElseThrow().bytes()).isZero();
-        assertThat(old.describe("b/c").orElseThrow().sealed()).isTrue();
+        assertThat(old.logs().describe("a")).contains(new LogInfo(1, "a", 1, 303, false, 1000, 5001));
+        assertThat(old.batches().locate(1, 3, 1)).containsExactly(new BatchLocation(3, 1, 3, 300, 5001, 0));
+        assertThat(old.logs().details("a").orElseThrow().bytes()).isZero();
+        assertThat(old.logs().describe("b/c").orElseThrow().sealed()).isTrue();
     }
 
     @Test
@@ -439,7 +439,7 @@ class LogStateMachineTest {
         assertThat(((Result.Appends) refused).outcomes())
                 .extracting(outcome -> ((NotAppended) outcome).rejection().reason())
                 .containsExactly(Reason.ABORTED, Reason.OFFSET_MISMATCH);
-        assertThat(index.describe("a").orElseThrow().endOffset()).isZero();
+        assertThat(state.logs().describe("a").orElseThrow().endOffset()).isZero();
     }
 
     /** No store makes such a command any more; one in the log of an older store must come to what its writer was told. */
@@ -477,9 +477,9 @@ class LogStateMachineTest {
         return LogStateMachine.load(new ByteArrayInputStream(HexFormat.of().parseHex(hex)));
     }
 
-    private static byte[] save(LogStateMachine index) throws Exception {
+    private static byte[] save(LogStateMachine state) throws Exception {
         ByteArrayOutputStream image = new ByteArrayOutputStream();
-        index.save(image);
+        state.save(image);
         return image.toByteArray();
     }
 
@@ -492,7 +492,7 @@ class LogStateMachineTest {
     }
 
     private Result apply(Command command) {
-        return index.apply(lsn++, command.encode());
+        return state.apply(lsn++, command.encode());
     }
 
     private static Reason reason(Result result) {

@@ -46,11 +46,11 @@ class LogsFuzzTest {
     @MethodSource("commands")
     @FuzzTest
     void command(byte[] input) throws Exception {
-        LogStateMachine index = new LogStateMachine();
-        index.apply(1, new Command.Create(5, "a/b").encode());
+        LogStateMachine state = new LogStateMachine();
+        state.apply(1, new Command.Create(5, "a/b").encode());
         LogStateMachine newest = withOpenTransaction();
         try {
-            index.apply(2, ByteBuffer.wrap(input));
+            state.apply(2, ByteBuffer.wrap(input));
             newest.apply(100, ByteBuffer.wrap(input));
         } catch (UnsupportedCommandException e) {
             // the only exception that applying may throw
@@ -71,7 +71,7 @@ class LogsFuzzTest {
         AppendItem item = new AppendItem(1, 7, 2, 0, 4, 0, ByteBuffer.allocate(1))
                 .inTransaction()
                 .withRecordTimes(new RecordTimes(3, true));
-        LogStateMachine index = new LogStateMachine();
+        LogStateMachine state = new LogStateMachine();
         for (Command command : List.of(
                 new Command.Upgrade(3),
                 new Command.CreateSeries(5, "t", 2, Map.of(), "x"),
@@ -80,9 +80,9 @@ class LogsFuzzTest {
                 init,
                 new Command.JoinTransaction(5, "t", new ProducerEpoch(7, 2), List.of(1L, 2L)),
                 new Command.Append(5, List.of(item)))) {
-            index.apply(index.nextLsn(), command.encode());
+            state.apply(state.nextLsn(), command.encode());
         }
-        return index;
+        return state;
     }
 
     static Stream<byte[]> results() {
@@ -108,20 +108,20 @@ class LogsFuzzTest {
     }
 
     static Stream<byte[]> images() throws Exception {
-        LogStateMachine index = new LogStateMachine();
-        byte[] empty = image(index);
+        LogStateMachine state = new LogStateMachine();
+        byte[] empty = image(state);
         long lsn = 1;
         for (Command command : COMMANDS) {
             if (!(command instanceof Command.Delete)) {
-                index.apply(lsn++, command.encode());
+                state.apply(lsn++, command.encode());
             }
         }
-        return Stream.of(empty, image(index), image(withOpenTransaction()));
+        return Stream.of(empty, image(state), image(withOpenTransaction()));
     }
 
-    private static byte[] image(LogStateMachine index) throws Exception {
+    private static byte[] image(LogStateMachine state) throws Exception {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-        index.save(bytes);
+        state.save(bytes);
         return bytes.toByteArray();
     }
 

@@ -191,7 +191,7 @@ final class NaiveLogs {
             }
             case Command.Upgrade(long to) -> {
                 version = to;
-                yield new Result.Appends(List.of());
+                yield Result.applied();
             }
             case Command.Rewind _ -> throw new UnsupportedOperationException("RewindTest has the model of times");
             case Command.Transaction(long timestampMs, List<AppendItem> items, List<Command.CursorMove> moves, var _) ->
@@ -239,7 +239,7 @@ final class NaiveLogs {
             case Command.ForgetProducers(long timestampMs, long idleMs, List<Long> ids) -> {
                 timeMs = Math.max(timeMs, timestampMs);
                 ids.stream().map(this::byId).filter(Objects::nonNull).forEach(log -> forget(log, timestampMs - idleMs));
-                yield new Result.Appends(List.of());
+                yield Result.applied();
             }
         };
     }
@@ -251,7 +251,7 @@ final class NaiveLogs {
                 Result _ = apply(lsn, due);
             }
         }
-        return new Result.Appends(List.of());
+        return Result.applied();
     }
 
     private void forget(Log log, long beforeMs) {

@@ -18,7 +18,7 @@ import org.jspecify.annotations.NullUnmarked;
 /** A state that gets packs without their records, and pages its extents as a leader does. */
 @NullUnmarked
 abstract class PagedArchive {
-    LogStateMachine index = new LogStateMachine();
+    LogStateMachine state = new LogStateMachine();
     long nowMs = 1_800_000_000_000L;
     private long lsn;
 
@@ -35,7 +35,7 @@ abstract class PagedArchive {
     }
 
     Result apply(long at, ByteBuffer bytes, Command command) {
-        return index.apply(at, bytes);
+        return state.apply(at, bytes);
     }
 
     /** Creates logs with the ids from 1 on. Each has one batch with so many records that its extents never reach the end. */
@@ -49,7 +49,7 @@ abstract class PagedArchive {
     }
 
     ExtentReader reader() {
-        return new ExtentReader(index, this::read);
+        return new ExtentReader(state, this::read);
     }
 
     void page(PagePlanner planner) throws IOException {

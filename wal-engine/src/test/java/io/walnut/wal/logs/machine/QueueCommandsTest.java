@@ -62,13 +62,13 @@ class QueueCommandsTest {
     }
 
     private QueueInfo info() {
-        return new Queues(logs.index).info(LOG, "q", nowMs).orElseThrow();
+        return logs.state.queues().info(LOG, "q", nowMs).orElseThrow();
     }
 
     @Test
     void aStuckJobDoesNotStopTheNextMillionAndTheyTakeNoMemory() {
         JobRange stuck = take(1).getFirst();
-        long heapBytes = logs.index.heapUsage().bytes();
+        long heapBytes = logs.state.heapUsage().bytes();
         for (int round = 0; round < 1000; round++) {
             JobRange jobs = take(1000).getFirst();
             assertThat(settle(jobs.between(jobs.from() + 1, jobs.to()), Outcome.ACK))
@@ -76,7 +76,7 @@ class QueueCommandsTest {
             assertThat(settle(jobs.between(jobs.from(), jobs.from() + 1), Outcome.ACK))
                     .isTrue();
         }
-        assertThat(logs.index.heapUsage().bytes()).isEqualTo(heapBytes);
+        assertThat(logs.state.heapUsage().bytes()).isEqualTo(heapBytes);
         assertThat(List.of(info().offset(), info().depth())).containsExactly(0L, 1_000_000L);
         settle(stuck, Outcome.ACK);
         assertThat(info().offset()).isEqualTo(1_000_001);
@@ -103,7 +103,7 @@ class QueueCommandsTest {
         use(new QueueRequest.Reset(LOG, "q", 0, OffsetRanges.NONE)); // refused, because they are locked
         for (long backoffMs : List.of(100L, 200L)) {
             settle(jobs, Outcome.RELEASE);
-            assertThat(new Queues(logs.index)
+            assertThat(logs.state.queues()
                             .supply(LOG, "q", nowMs, 1)
                             .orElseThrow()
                             .dueMs())
@@ -114,7 +114,7 @@ class QueueCommandsTest {
         assertThat(List.of(jobs.size(), (long) jobs.attempts())).containsExactly(1L, 3L);
         assertThat(settle(jobs, Outcome.DEAD_LETTER)).as("while it is locked").isFalse();
         nowMs += 1000;
-        assertThat(new Queues(logs.index).dead(nowMs, 10).getFirst().ranges()).containsExactly(jobs);
+        assertThat(logs.state.queues().dead(nowMs, 10).getFirst().ranges()).containsExactly(jobs);
         assertThat(QueueSettings.DEFAULT.backoffAfter(QueueSettings.MAX_ATTEMPTS))
                 .isEqualTo(15 * 60_000);
     }
@@ -134,7 +134,7 @@ class QueueCommandsTest {
             logs.apply(new Command.Transaction(
                     nowMs, List.of(batch(1)), List.of(), List.of(settlement(each, Outcome.ACK))));
         }
-        assertThat(logs.index.describe(LOG).orElseThrow().endOffset()).isEqualTo(2_000_001);
+        assertThat(logs.state.logs().describe(LOG).orElseThrow().endOffset()).isEqualTo(2_000_001);
     }
 
     @Test
@@ -158,13 +158,13 @@ class QueueCommandsTest {
                 new Settlement(LOG, "q", 1, 2, -5, Outcome.REJECT, -1, "\u00e4"),
                 settlement(jobs.between(2, 3), Outcome.RELEASE))));
         QueueInfo before = info();
-        List<JobRange> table = new Queues(logs.index).unfinished(LOG, "q");
-        long heapBytes = logs.index.heapUsage().bytes();
+        List<JobRange> table = logs.state.queues().unfinished(LOG, "q");
+        long heapBytes = logs.state.heapUsage().bytes();
         logs.restart(new Command.UseQueues(
                 nowMs, List.of(new QueueRequest.Settle(List.of(settlement(jobs.between(0, 1), Outcome.ACK))))));
         assertThat(info()).isEqualTo(before);
-        assertThat(new Queues(logs.index).unfinished(LOG, "q")).isEqualTo(table).hasSize(4);
-        assertThat(logs.index.heapUsage().bytes()).isEqualTo(heapBytes);
+        assertThat(logs.state.queues().unfinished(LOG, "q")).isEqualTo(table).hasSize(4);
+        assertThat(logs.state.heapUsage().bytes()).isEqualTo(heapBytes);
         assertThat(use(new QueueRequest.Take(LOG, "q", 77, 6, 4, 1000, Long.MAX_VALUE))
                         .taken())
                 .as("a repeat")
@@ -207,7 +207,7 @@ class QueueCommandsTest {
         nowMs += 999;
         assertThat(info().locked()).isEqualTo(1);
         nowMs += 1;
-        assertThat(new Queues(logs.index).dead(nowMs, 10)).isEmpty();
+        assertThat(logs.state.queues().dead(nowMs, 10)).isEmpty();
         assertThat(take(1))
                 .extracting(JobRange::from, JobRange::attempts, JobRange::error)
                 .containsExactly(tuple(0L, 1, ""));
@@ -229,14 +229,14 @@ class QueueCommandsTest {
     void noSettlementMakesJobsLargerThanWhatWasReservedForThem() {
         var limit = new HeapLimit(1 << 30);
         JobRange jobs = take(100).getFirst();
-        long reserved = limit.withReserve(logs.index.heapUsage()).bytes();
+        long reserved = limit.withReserve(logs.state.heapUsage()).bytes();
         String error = "\u20ac".repeat(JobRange.MAX_ERROR_LENGTH);
         for (long offset = 0; offset < 100; offset++) {
             use(new QueueRequest.Settle(
                     List.of(new Settlement(LOG, "q", offset, offset + 1, jobs.receipt(), Outcome.RELEASE, 0, error))));
             use(new QueueRequest.Take(LOG, "q", 1 + offset, ++receipt, 1, 1000, 0));
         }
-        assertThat(logs.index.heapUsage().bytes()).isEqualTo(reserved);
+        assertThat(logs.state.heapUsage().bytes()).isEqualTo(reserved);
     }
 
     @Test
@@ -246,10 +246,10 @@ class QueueCommandsTest {
         var ack = new QueueRequest.Settle(List.of(settlement(jobs, Outcome.ACK)));
         var reset = new QueueRequest.Reset(
                 LOG, "q", 5, new OffsetRanges.Builder().add(0, 1).build());
-        assertThat(full.refuses(logs.index, new Command.UseQueues(nowMs, List.of(ack))))
+        assertThat(full.refuses(logs.state, new Command.UseQueues(nowMs, List.of(ack))))
                 .isEmpty();
-        assertThat(full.refuses(logs.index, new Command.UseQueues(nowMs, List.of(reset))))
+        assertThat(full.refuses(logs.state, new Command.UseQueues(nowMs, List.of(reset))))
                 .contains(HeapUsage.Kind.JOBS);
-        assertThat(full.roomForJobs(logs.index.heapUsage(), 0)).isZero();
+        assertThat(full.roomForJobs(logs.state.heapUsage(), 0)).isZero();
     }
 }

@@ -63,13 +63,13 @@ class RecordTimeSearchTest {
         logs.apply(new Command.Rewind(20_000));
         logs.restart();
 
-        sent.forEach((logId, times) -> compare(logs.index, logId, times));
-        IndexPage page = IndexPage.read(logs.index, new IndexPage.Request(0, 50, IndexPage.Position.START));
+        sent.forEach((logId, times) -> compare(logs.state, logId, times));
+        IndexPage page = IndexPage.read(logs.state, new IndexPage.Request(0, 50, IndexPage.Position.START));
         assertThat(IndexPage.decode(page.encode())).as("a page for a rebuild").isEqualTo(page);
     }
 
-    private void compare(LogStateMachine index, long logId, List<RecordTimes> sent) {
-        LogStateMachine.Span span = index.span(logId, 0, Integer.MAX_VALUE).orElseThrow();
+    private void compare(LogStateMachine state, long logId, List<RecordTimes> sent) {
+        Batches.Span span = state.batches().span(logId, 0, Integer.MAX_VALUE).orElseThrow();
         NavigableMap<Long, Long> bounds = new TreeMap<>();
         for (BatchLocation batch : span.batches()) {
             RecordTimes times = sent.get((int) batch.baseOffset() / 2);
@@ -85,14 +85,14 @@ class RecordTimeSearchTest {
                     : random.nextLong(span.log().endOffset());
             long from = random.nextLong(to + 1);
             long timeMs = random.nextLong(33_000);
-            assertThat(index.skipToRecordTime(logId, from, to, timeMs))
+            assertThat(state.batches().skipToRecordTime(logId, from, to, timeMs))
                     .as("seed %d", SEED)
                     .contains(bounds.subMap(from, to).entrySet().stream()
                             .filter(each -> each.getValue() >= timeMs)
                             .map(Map.Entry::getKey)
                             .findFirst()
                             .orElse(to));
-            assertThat(index.highestRecordTime(logId, to))
+            assertThat(state.batches().highestRecordTime(logId, to))
                     .as("seed %d", SEED)
                     .contains(bounds.headMap(to).values().stream()
                             .filter(boundMs -> boundMs != Long.MAX_VALUE)
@@ -111,12 +111,12 @@ class RecordTimeSearchTest {
                         .toList()));
         logs.maintain();
         logs.apply(new Command.Trim("a", 1, 2));
-        assertThat(logs.index.files().list.getFirst().blocks).isGreaterThan(160);
+        assertThat(logs.state.files().list.getFirst().blocks).isGreaterThan(160);
         var reads = new AtomicLong();
         logs.storage.refuse((_, _, _) -> reads.incrementAndGet());
 
-        assertThat(logs.index.skipToRecordTime(1, 0, 160_000, 60_000)).contains(120_000L);
-        assertThat(logs.index.highestRecordTime(1, 160_000)).contains(79_999L);
+        assertThat(logs.state.batches().skipToRecordTime(1, 0, 160_000, 60_000)).contains(120_000L);
+        assertThat(logs.state.batches().highestRecordTime(1, 160_000)).contains(79_999L);
         assertThat(reads.get()).isBetween(1L, 12L);
     }
 }

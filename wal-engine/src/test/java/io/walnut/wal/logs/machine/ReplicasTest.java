@@ -58,7 +58,7 @@ class ReplicasTest {
             }
             log.add(command.encode());
             assertThat(restored.apply(lsn, log.getLast())).isEqualTo(steady.apply(lsn, log.getLast()));
-            assertThat(restored.neededLsn()).isEqualTo(steady.neededLsn());
+            assertThat(restored.batches().neededLsn()).isEqualTo(steady.batches().neededLsn());
             if (random.nextInt(60) == 0) {
                 image = LogStateMachineModelTest.save(restored);
                 imageLsn = lsn + 1;
@@ -72,17 +72,17 @@ class ReplicasTest {
             }
         }
         assertThat(LogStateMachineModelTest.save(restored)).isEqualTo(LogStateMachineModelTest.save(steady));
-        for (LogInfo info : steady.list("", "", 100)) {
-            assertThat(restored.details(info.name())).isEqualTo(steady.details(info.name()));
-            assertThat(restored.cursors(info.name())).isEqualTo(steady.cursors(info.name()));
-            assertThat(restored.policy(info.id())).isEqualTo(steady.policy(info.id()));
-            assertThat(restored.span(info.id(), 0, 1_000)).isEqualTo(steady.span(info.id(), 0, 1_000));
+        for (LogInfo info : steady.logs().list("", "", 100)) {
+            assertThat(restored.logs().details(info.name())).isEqualTo(steady.logs().details(info.name()));
+            assertThat(restored.logs().cursors(info.name())).isEqualTo(steady.logs().cursors(info.name()));
+            assertThat(restored.logs().policy(info.id())).isEqualTo(steady.logs().policy(info.id()));
+            assertThat(restored.batches().span(info.id(), 0, 1_000)).isEqualTo(steady.batches().span(info.id(), 0, 1_000));
         }
     }
 
-    private static Result.AppendOutcome firstBatch(LogStateMachine index, long lsn, long producer, long condition) {
+    private static Result.AppendOutcome firstBatch(LogStateMachine state, long lsn, long producer, long condition) {
         var item = new AppendItem(1, producer, 1, 0, 1, 0, ByteBuffer.allocate(1), condition, Command.NO_EPOCH);
-        return ((Result.Appends) index.apply(lsn, new Command.Append(1, List.of(item)).encode()))
+        return ((Result.Appends) state.apply(lsn, new Command.Append(1, List.of(item)).encode()))
                 .outcomes()
                 .getFirst();
     }
@@ -97,30 +97,30 @@ class ReplicasTest {
                     .isInstanceOf(Result.Appended.class);
         }
         LogStateMachine early = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(steady)));
-        for (LogStateMachine index : List.of(steady, early)) {
-            Result _ = index.apply(20_000, new Command.Upgrade(StateVersion.latest()).encode());
+        for (LogStateMachine state : List.of(steady, early)) {
+            Result _ = state.apply(20_000, new Command.Upgrade(StateVersion.latest()).encode());
         }
         LogStateMachine late = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(steady)));
-        for (LogStateMachine index : List.of(steady, early, late)) {
-            assertThat(firstBatch(index, 20_001, 1, AppendItem.producerBeganAt(0)))
+        for (LogStateMachine state : List.of(steady, early, late)) {
+            assertThat(firstBatch(state, 20_001, 1, AppendItem.producerBeganAt(0)))
                     .isInstanceOf(Result.NotAppended.class);
-            assertThat(firstBatch(index, 20_002, -5, AppendItem.producerBeganAt(end)))
+            assertThat(firstBatch(state, 20_002, -5, AppendItem.producerBeganAt(end)))
                     .isEqualTo(new Result.Appended(end, end + 1L, 1, false));
-            assertThat(LogStateMachineModelTest.save(index)).isEqualTo(LogStateMachineModelTest.save(steady));
+            assertThat(LogStateMachineModelTest.save(state)).isEqualTo(LogStateMachineModelTest.save(steady));
         }
     }
 
     @Test
     void anImageHoldsTheLastEightEpochsOfAProducer() throws Exception {
-        LogStateMachine index = new LogStateMachine();
-        Result _ = index.apply(0, new Command.Upgrade(StateVersion.latest()).encode());
-        Result _ = index.apply(1, new Command.Create(1, "log").encode());
+        LogStateMachine state = new LogStateMachine();
+        Result _ = state.apply(0, new Command.Upgrade(StateVersion.latest()).encode());
+        Result _ = state.apply(1, new Command.Create(1, "log").encode());
         for (int epoch = 2; epoch <= 22; epoch += 2) {
             var item = new AppendItem(
                     1, 7, epoch, 0, epoch, 0, ByteBuffer.allocate(1), Command.ANY_OFFSET, Command.NO_EPOCH);
-            Result _ = index.apply(epoch, new Command.Append(1, List.of(item)).encode());
+            Result _ = state.apply(epoch, new Command.Append(1, List.of(item)).encode());
         }
-        LogStateMachine restored = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(index)));
+        LogStateMachine restored = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(state)));
         for (int epoch = 1; epoch <= 23; epoch++) {
             Result result = restored.apply(100L + epoch, new Command.ResolveProducer(1, 7, epoch, 0).encode());
             if (epoch <= 4) {

@@ -31,7 +31,7 @@ class RewindTest {
     private static final long YEAR = 365 * 24 * HOUR;
     private static final long LOG = 1;
 
-    private LogStateMachine index = new LogStateMachine();
+    private LogStateMachine state = new LogStateMachine();
     private long lsn;
 
     @BeforeEach
@@ -45,18 +45,18 @@ class RewindTest {
         append(NOW - 10);
         append(NOW + YEAR);
         assertThat(append(NOW)).isEqualTo(NOW + YEAR);
-        assertThat(index.needsRewind(NOW)).isTrue();
+        assertThat(state.needsRewind(NOW)).isTrue();
 
         apply(new Command.Rewind(NOW + 5));
 
-        assertThat(index.needsRewind(NOW + 5)).isFalse();
+        assertThat(state.needsRewind(NOW + 5)).isFalse();
         assertThat(append(NOW + 20)).isEqualTo(NOW + 20);
         assertThat(times()).containsExactly(NOW - 10, NOW + 5, NOW + 5, NOW + 20);
         assertThat(info().lastAppendMs()).isEqualTo(NOW + 20);
-        assertThat(index.list("", "", 1)).containsExactly(info());
-        assertThat(index.details("log").orElseThrow().info()).isEqualTo(info());
-        assertThat(index.offsetAt(LOG, NOW + 5)).hasValue(1L);
-        assertThat(index.offsetAt(LOG, NOW + 6)).hasValue(3L);
+        assertThat(state.logs().list("", "", 1)).containsExactly(info());
+        assertThat(state.logs().details("log").orElseThrow().info()).isEqualTo(info());
+        assertThat(state.batches().offsetAt(LOG, NOW + 5)).hasValue(1L);
+        assertThat(state.batches().offsetAt(LOG, NOW + 6)).hasValue(3L);
         assertThat(expire(NOW + 5 + HOUR)).isEqualTo(1);
         assertThat(expire(NOW + 6 + HOUR)).isEqualTo(3);
     }
@@ -66,9 +66,9 @@ class RewindTest {
         apply(new Command.Create(NOW + YEAR, "idle", new LogSettings(0, 0, 0, HOUR)));
         apply(new Command.Rewind(NOW));
 
-        assertThat(index.describe("idle").orElseThrow().createdMs()).isEqualTo(NOW);
-        assertThat(index.dueLogs(NOW + HOUR - 1)).isEmpty();
-        assertThat(index.dueLogs(NOW + HOUR))
+        assertThat(state.logs().describe("idle").orElseThrow().createdMs()).isEqualTo(NOW);
+        assertThat(state.retention().dueLogs(NOW + HOUR - 1)).isEmpty();
+        assertThat(state.retention().dueLogs(NOW + HOUR))
                 .extracting(Command.Retain.Due::logId)
                 .containsExactly(2L);
     }
@@ -80,12 +80,12 @@ class RewindTest {
         apply(new Command.Compact(LOG, 0, new Compaction(OffsetRanges.NONE, 1, NOW, NOW + YEAR + HOUR)));
         apply(new Command.Lease(NOW + YEAR, LOG, "before", "owner", 30_000, 0));
         apply(new Command.Lease(NOW, LOG, "since", "owner", 30_000, 0));
-        assertThat(index.dueToBeCompacted(NOW)).isEmpty();
+        assertThat(state.compactions().due(NOW)).isEmpty();
 
         apply(new Command.Rewind(NOW));
 
-        assertThat(index.dueToBeCompacted(NOW)).containsExactly(LOG);
-        assertThat(index.cursors("log").values())
+        assertThat(state.compactions().due(NOW)).containsExactly(LOG);
+        assertThat(state.logs().cursors("log").values())
                 .extracting(CursorState::leaseExpiresMs)
                 .containsExactly(NOW + 30_000, NOW + 30_000);
     }
@@ -97,11 +97,11 @@ class RewindTest {
         apply(new Command.Rewind(1_000)); // the machine has booted in 1970
         assertThat(append(1_500)).isEqualTo(1_500);
 
-        assertThat(index.needsTick(NOW + 600)).isTrue();
+        assertThat(state.needsTick(NOW + 600)).isTrue();
         assertThat(expire(NOW + 600)).isZero();
 
         assertThat(times()).containsExactly(NOW - 10, NOW, NOW + 500);
-        assertThat(index.needsTick(NOW + YEAR)).isFalse();
+        assertThat(state.needsTick(NOW + YEAR)).isFalse();
     }
 
     @Test
@@ -110,7 +110,7 @@ class RewindTest {
         apply(new Command.Rewind(NOW));
         int ticks = 0;
         for (long now = NOW; now < NOW + 3 * HOUR; now += 5_000) {
-            if (index.needsTick(now)) {
+            if (state.needsTick(now)) {
                 apply(new Command.Expire(now, List.of()));
                 ticks++;
             }
@@ -123,7 +123,7 @@ class RewindTest {
 
     @Test
     void aStateOfVersion2KeepsItsTimeAsTheReleaseBeforeDoes() {
-        index = new LogStateMachine();
+        state = new LogStateMachine();
         apply(new Command.Upgrade(2));
         apply(new Command.Create(NOW + YEAR, "log"));
 
@@ -135,7 +135,7 @@ class RewindTest {
 
     @Test
     void theUpgradeFromVersion2KeepsTheEarlierEpochsOfProducers() {
-        index = new LogStateMachine();
+        state = new LogStateMachine();
         apply(new Command.Upgrade(2));
         apply(new Command.Create(NOW, "log"));
         for (int epoch = 1; epoch <= 2; epoch++) {
@@ -154,8 +154,8 @@ class RewindTest {
         }
 
         assertThat(apply(new Command.Rewind(0))).isInstanceOf(Result.Rejected.class);
-        assertThat(index.isAheadOf(0)).isTrue();
-        assertThat(index.needsRewind(0)).isFalse();
+        assertThat(state.isAheadOf(0)).isTrue();
+        assertThat(state.needsRewind(0)).isFalse();
     }
 
     /** The model overwrites the times of its records. Time advances in small steps, so no rewind is undone. */
@@ -174,11 +174,11 @@ class RewindTest {
                 apply(new Command.Rewind(to));
                 model.replaceAll(time -> Math.min(time, to));
                 now = to;
-                index = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(index)));
+                state = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(state)));
                 assertThat(times()).as("-Dwalnut.seed=" + seed).isEqualTo(model);
             }
             long wanted = now + 10 - random.nextInt(500);
-            assertThat(index.offsetAt(LOG, wanted))
+            assertThat(state.batches().offsetAt(LOG, wanted))
                     .as("-Dwalnut.seed=" + seed)
                     .hasValue(model.stream().filter(time -> time < wanted).count());
         }
@@ -186,14 +186,14 @@ class RewindTest {
 
     @Test
     void theCommandAndAnImageOfVersion4HaveTheBytesOfTheFormat() throws Exception {
-        index = new LogStateMachine();
+        state = new LogStateMachine();
         apply(new Command.Upgrade(3));
         apply(new Command.Create(9, "a"));
         apply(new Command.Rewind(5));
 
         assertThat(HexFormat.of().formatHex(new Command.Rewind(5).encode().array()))
                 .isEqualTo("0113" + "0500000000000000");
-        byte[] image = LogStateMachineModelTest.save(index);
+        byte[] image = LogStateMachineModelTest.save(state);
         assertThat(HexFormat.of().formatHex(image))
                 .isEqualTo("574c4f475304" + "0000000000000002" + "0000000000000009"
                         + "00000001" + "0000000000000009" + "0000000000000005"
@@ -208,7 +208,7 @@ class RewindTest {
     }
 
     private Result apply(Command command) {
-        return index.apply(lsn++, command.encode());
+        return state.apply(lsn++, command.encode());
     }
 
     /** Returns the time in the acknowledgement. */
@@ -220,20 +220,20 @@ class RewindTest {
 
     /** Returns the start of the log afterwards. */
     private long expire(long nowMs) {
-        if (index.needsTick(nowMs)) { // as the leader does
+        if (state.needsTick(nowMs)) { // as the leader does
             apply(new Command.Expire(nowMs, List.of()));
         }
-        index.expiry(nowMs, 1).forEach(this::apply);
+        state.retention().expiry(nowMs, 1).forEach(this::apply);
         return info().startOffset();
     }
 
     private LogInfo info() {
-        return index.describe("log").orElseThrow();
+        return state.logs().describe("log").orElseThrow();
     }
 
     private List<Long> times() {
-        List<BatchLocation> batches = index.locate(LOG, 0, 10_000);
-        assertThat(index.span(LOG, 0, 10_000).orElseThrow().batches()).isEqualTo(batches);
+        List<BatchLocation> batches = state.batches().locate(LOG, 0, 10_000);
+        assertThat(state.batches().span(LOG, 0, 10_000).orElseThrow().batches()).isEqualTo(batches);
         return batches.stream().map(BatchLocation::timestampMs).toList();
     }
 }

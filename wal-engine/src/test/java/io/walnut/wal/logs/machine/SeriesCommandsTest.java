@@ -34,13 +34,13 @@ class SeriesCommandsTest {
         logs.apply(new Command.GrowSeries(2, THREE, 5));
         logs.restart(new Command.DeleteSeries(new LogSeries("t", 1, 5)));
 
-        assertThat(logs.index.list("", "", 9)).hasSize(5).allSatisfy(log -> {
+        assertThat(logs.state.logs().list("", "", 9)).hasSize(5).allSatisfy(log -> {
             assertThat(log.name()).isEqualTo("t/" + (log.id() - 1));
-            assertThat(logs.index.settings(log.id()).maxAgeMs()).isEqualTo(9);
-            assertThat(logs.index.policy(log.id()).minCompactionLagMs()).isEqualTo(4);
-            assertThat(logs.index.attributes(log.id()).encode()).isEqualTo(log.id() == 1 ? "a=1\n" : "");
+            assertThat(logs.state.logs().settings(log.id()).maxAgeMs()).isEqualTo(9);
+            assertThat(logs.state.logs().policy(log.id()).minCompactionLagMs()).isEqualTo(4);
+            assertThat(logs.state.logs().attributes(log.id()).encode()).isEqualTo(log.id() == 1 ? "a=1\n" : "");
         });
-        assertThat(logs.index.catalogVersion()).isEqualTo(5);
+        assertThat(logs.state.logs().catalogVersion()).isEqualTo(5);
     }
 
     @ParameterizedTest
@@ -49,7 +49,7 @@ class SeriesCommandsTest {
         logs.apply(new Command.Create(0, name));
 
         assertThat(logs.refusal(create("t", 3))).isEqualTo(Reason.LOG_EXISTS);
-        assertThat(logs.index.size()).isEqualTo(1);
+        assertThat(logs.state.logs().size()).isEqualTo(1);
     }
 
     @Test
@@ -57,7 +57,7 @@ class SeriesCommandsTest {
         assertThat(logs.refusal(create("x".repeat(LogName.MAX_LENGTH - 2), 11))).isEqualTo(Reason.INVALID_NAME);
         assertThat(logs.refusal(create("t", 0))).isEqualTo(Reason.MALFORMED);
         assertThat(logs.refusal(create("t", LogSeries.MAX_LOGS + 1))).isEqualTo(Reason.MALFORMED);
-        assertThat(logs.index.size()).isZero();
+        assertThat(logs.state.logs().size()).isZero();
     }
 
     @Test
@@ -69,19 +69,19 @@ class SeriesCommandsTest {
         logs.apply(new Command.DeleteSeries(new LogSeries("t", 1, 4)));
         logs.apply(create("t", 3));
         assertThat(logs.refusal(new Command.DeleteSeries(THREE))).isEqualTo(Reason.LOG_NOT_FOUND);
-        assertThat(logs.index.catalogVersion()).isEqualTo(4 + 4 + 3);
+        assertThat(logs.state.logs().catalogVersion()).isEqualTo(4 + 4 + 3);
     }
 
     @Test
     void theLargestSeriesIsOneCommandAndCountsAgainstTheHeapInAdvance() {
         Command create = create("t", LogSeries.MAX_LOGS);
-        assertThat(new HeapLimit(30 << 20).refuses(logs.index, create)).contains(HeapUsage.Kind.LOGS);
-        assertThat(new HeapLimit(40 << 20).refuses(logs.index, create)).isEmpty();
+        assertThat(new HeapLimit(30 << 20).refuses(logs.state, create)).contains(HeapUsage.Kind.LOGS);
+        assertThat(new HeapLimit(40 << 20).refuses(logs.state, create)).isEmpty();
 
         logs.apply(create);
-        assertThat(logs.index.size()).isEqualTo(LogSeries.MAX_LOGS);
-        assertThat(logs.index.heapUsage().bytes()).isBetween(30L << 20, 40L << 20);
+        assertThat(logs.state.logs().size()).isEqualTo(LogSeries.MAX_LOGS);
+        assertThat(logs.state.heapUsage().bytes()).isBetween(30L << 20, 40L << 20);
         logs.apply(new Command.DeleteSeries(new LogSeries("t", 1, LogSeries.MAX_LOGS)));
-        assertThat(logs.index.heapUsage().bytes()).isZero();
+        assertThat(logs.state.heapUsage().bytes()).isZero();
     }
 }

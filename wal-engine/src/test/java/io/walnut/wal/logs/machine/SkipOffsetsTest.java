@@ -33,13 +33,13 @@ class SkipOffsetsTest {
             offsets.add(end + FAR);
             logs.maintain();
         }
-        assertThat(logs.index.fileCount()).isPositive();
+        assertThat(logs.state.batches().fileCount()).isPositive();
         logs.apply(new Command.Trim("a", 1, 7));
         logs.restart();
-        assertThat(logs.index.locate(1, 7, 100))
+        assertThat(logs.state.batches().locate(1, 7, 100))
                 .extracting(BatchLocation::baseOffset)
                 .isEqualTo(offsets);
-        assertThat(logs.index.span(1, 7, 1).orElseThrow().compaction().removed().skip(7))
+        assertThat(logs.state.batches().span(1, 7, 1).orElseThrow().compaction().removed().skip(7))
                 .isEqualTo(FAR);
     }
 
@@ -54,7 +54,7 @@ class SkipOffsetsTest {
         logs.apply(new Command.Seal("a", 1));
         assertThat(logs.refusal(new SkipOffsets(1, 5, 6, 9, 9))).isEqualTo(Reason.LOG_SEALED);
         assertThat(logs.refusal(new SkipOffsets(1, 5, 5, 9, 2))).isNull();
-        assertThat(logs.index.writerEpoch(1)).isEqualTo(2);
-        assertThat(logs.index.describe(1).orElseThrow().endOffset()).isEqualTo(5);
+        assertThat(logs.state.logs().writerEpoch(1)).isEqualTo(2);
+        assertThat(logs.state.logs().describe(1).orElseThrow().endOffset()).isEqualTo(5);
     }
 }

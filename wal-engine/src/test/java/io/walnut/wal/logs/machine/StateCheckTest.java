@@ -60,8 +60,8 @@ class StateCheckTest {
                         new QueueRequest.Configure(1, "q", new QueueSettings(1000, 3, 0, 0, ""), 0),
                         new QueueRequest.Take(1, "q", 9, 1, 2, 1000, Long.MAX_VALUE))));
         apply(new Command.ChangeAccess(new TreeMap<>(Map.of("user", "secret"))));
-        assertThat(logs.index.check()).isEmpty();
-        assertThat(logs.index.violations()).isEmpty();
+        assertThat(logs.state.check()).isEmpty();
+        assertThat(logs.state.violations()).isEmpty();
     }
 
     private void apply(Command command) {
@@ -73,7 +73,7 @@ class StateCheckTest {
     }
 
     private LogState log(long id) {
-        return Objects.requireNonNull(logs.index.byId.get(id));
+        return Objects.requireNonNull(logs.state.byId.get(id));
     }
 
     /** Empties a collection, or adds to a number. A step of the path is a field, or means the first value of a map if it is "*". */
@@ -82,7 +82,7 @@ class StateCheckTest {
         Object owner = switch (steps.getFirst()) {
             case "a" -> log(1);
             case "b" -> log(2);
-            default -> logs.index;
+            default -> logs.state;
         };
         for (String step : steps.subList(1, steps.size() - 1)) {
             owner = step.equals("*")
@@ -163,28 +163,28 @@ class StateCheckTest {
             apply(new Command.Seal("b", 2)); // publishes the totals
         }
 
-        assertThat(invariants(logs.index.check())).contains(invariant);
+        assertThat(invariants(logs.state.check())).contains(invariant);
     }
 
     @Test
     void aPackCountsTheBytesOfItsExtents() {
-        logs.index.archive().table.addLiveBytes(PACK, -1);
+        logs.state.archive().table.addLiveBytes(PACK, -1);
 
-        assertThat(invariants(logs.index.check())).containsExactly("the live bytes of a pack are those of its extents");
+        assertThat(invariants(logs.state.check())).containsExactly("the live bytes of a pack are those of its extents");
     }
 
     @Test
     void pagedExtentsNeedTheirPage() {
         log(2).replaceArchived(List.of(new PagedExtents(2, 0, 0, 1, PACK, ARCHIVED)));
 
-        assertThat(invariants(logs.index.check())).containsExactly("the page of paged extents exists");
+        assertThat(invariants(logs.state.check())).containsExactly("the page of paged extents exists");
     }
 
     @Test
     void batchesOutsideTheHeapNeedTheirFile() {
-        logs.index.replaceFiles(new IndexFiles(null, List.of(), logs.index.files().endLsn));
+        logs.state.replaceFiles(new IndexFiles(null, List.of(), logs.state.files().endLsn));
 
-        assertThat(invariants(logs.index.check()))
+        assertThat(invariants(logs.state.check()))
                 .containsExactly("the first live batch outside the heap is in an index file");
     }
 
@@ -196,7 +196,7 @@ class StateCheckTest {
         apply(new Command.Append(10, List.of(item(1, 0))));
 
         assertThat(log(1).endOffset()).isEqualTo(9);
-        assertThat(logs.index.violations())
+        assertThat(logs.state.violations())
                 .containsExactly(new Violation(
                         "the jobs of a queue are counted", "log 'a' with the id 1: found 7, expected 1 to 2"));
     }
@@ -207,7 +207,7 @@ class StateCheckTest {
 
         logs.restart();
 
-        assertThat(logs.index.violations()).isEmpty();
+        assertThat(logs.state.violations()).isEmpty();
     }
 
     /** Four logs are enough for a layer, which is loaded later than the image. */
@@ -222,9 +222,9 @@ class StateCheckTest {
         logs.restart();
         apply(new Command.Append(10, List.of(item(1, 0))));
 
-        assertThat(logs.index.fileCount()).isEqualTo(files);
+        assertThat(logs.state.batches().fileCount()).isEqualTo(files);
         assertThat(log(1).endOffset()).isEqualTo(8);
-        assertThat(invariants(logs.index.violations())).containsExactly("each offset is in a batch or in a gap");
+        assertThat(invariants(logs.state.violations())).containsExactly("each offset is in a batch or in a gap");
     }
 
     @Test
@@ -232,7 +232,7 @@ class StateCheckTest {
         logs.restart();
         long packedBytes = log(1).producerBytes();
 
-        assertThat(logs.index.check()).isEmpty();
+        assertThat(logs.state.check()).isEmpty();
 
         assertThat(log(1).producerBytes())
                 .isEqualTo(packedBytes)

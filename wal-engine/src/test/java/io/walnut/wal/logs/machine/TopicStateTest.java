@@ -36,10 +36,10 @@ class TopicStateTest {
 
     @AfterEach
     void theStateIsSoundAndSurvivesARestart() throws Exception {
-        List<TopicInfo> before = logs.index.topics().preview("", 10_000, _ -> {});
-        assertThat(logs.index.check()).isEmpty();
+        List<TopicInfo> before = logs.state.topics().preview("", 10_000, _ -> {});
+        assertThat(logs.state.check()).isEmpty();
         logs.restart();
-        assertThat(logs.index.topics().preview("", 10_000, _ -> {})).isEqualTo(before);
+        assertThat(logs.state.topics().preview("", 10_000, _ -> {})).isEqualTo(before);
     }
 
     private void accept(Command command) {
@@ -51,7 +51,7 @@ class TopicStateTest {
     }
 
     private TopicState topic(String name) {
-        return logs.index.topics().find(name).orElseThrow().state();
+        return logs.state.topics().find(name).orElseThrow().state();
     }
 
     private LogSeries series(String name) {
@@ -59,7 +59,7 @@ class TopicStateTest {
     }
 
     private long id(String log) {
-        return logs.index.describe(log).orElseThrow().id();
+        return logs.state.logs().describe(log).orElseThrow().id();
     }
 
     private void giveQueue(String log, String queue) {
@@ -87,10 +87,10 @@ class TopicStateTest {
 
         assertThat(topic("t").sizes()).containsExactly(4, 3, 2);
         for (String log : List.of("t/2", "t/3")) {
-            assertThat(logs.index.settings(id(log)).maxAgeMs()).isEqualTo(9);
-            assertThat(logs.index.writerEpoch(id(log))).isEqualTo(7);
-            assertThat(logs.index.cursors(log)).containsOnlyKeys("c", "q");
-            assertThat(new Queues(logs.index).settings(id(log), "q")).contains(LETTERS);
+            assertThat(logs.state.logs().settings(id(log)).maxAgeMs()).isEqualTo(9);
+            assertThat(logs.state.logs().writerEpoch(id(log))).isEqualTo(7);
+            assertThat(logs.state.logs().cursors(log)).containsOnlyKeys("c", "q");
+            assertThat(logs.state.queues().settings(id(log), "q")).contains(LETTERS);
         }
     }
 
@@ -106,9 +106,9 @@ class TopicStateTest {
 
         accept(new Command.GrowSeries(2, series("t"), 3));
 
-        assertThat(logs.index.cursors("t/2")).containsOnlyKeys("q");
-        assertThat(logs.index.writerEpoch(id("t/2"))).isEqualTo(3);
-        assertThat(logs.index.settings(id("t/2")).maxAgeMs()).isZero();
+        assertThat(logs.state.logs().cursors("t/2")).containsOnlyKeys("q");
+        assertThat(logs.state.logs().writerEpoch(id("t/2"))).isEqualTo(3);
+        assertThat(logs.state.logs().settings(id("t/2")).maxAgeMs()).isZero();
     }
 
     @Test
@@ -120,8 +120,8 @@ class TopicStateTest {
 
         accept(new Command.Create(1, "a/1"));
         assertThat(topic("a").partitions()).isEqualTo(3);
-        assertThat(logs.index.settings(id("a/1")).maxAgeMs()).isZero();
-        assertThat(logs.index.writerEpoch(id("a/1"))).isZero();
+        assertThat(logs.state.logs().settings(id("a/1")).maxAgeMs()).isZero();
+        assertThat(logs.state.logs().writerEpoch(id("a/1"))).isZero();
 
         accept(new Command.Delete("a/1", 0));
         assertThat(topic("a").partitions()).isEqualTo(1);
@@ -143,7 +143,7 @@ class TopicStateTest {
     void anEpochThroughTheNameFencesAllPartitionsBeforeTheNextBatchOfTheEntry() {
         create("t", 3, "");
         accept(new Command.Append(1, List.of(item("t/0", 9, false))));
-        assertThat(logs.index.writerEpoch(id("t/1"))).isZero();
+        assertThat(logs.state.logs().writerEpoch(id("t/1"))).isZero();
 
         var result =
                 (Result.Appends) logs.apply(new Command.Append(1, List.of(item("t/1", 3, true), item("t/2", 2, true))));
@@ -152,7 +152,7 @@ class TopicStateTest {
                         .rejection()
                         .reason())
                 .isEqualTo(Reason.FENCED);
-        assertThat(logs.index.writerEpoch(id("t/0"))).isEqualTo(9);
+        assertThat(logs.state.logs().writerEpoch(id("t/0"))).isEqualTo(9);
         assertThat(logs.refusal(new Command.FenceTopic(series("t"), 2))).isEqualTo(Reason.FENCED);
     }
 
@@ -163,14 +163,14 @@ class TopicStateTest {
         accept(new Command.Lease(1, id("t/1"), "q", "worker", 10, Command.NO_EPOCH));
         assertThat(logs.refusal(new Command.ConfigureTopicQueue(2, series("t"), "q", LETTERS, List.of(1L, 1L))))
                 .isEqualTo(Reason.CURSOR_LEASED);
-        assertThat(logs.index.cursors("t/0")).isEmpty();
+        assertThat(logs.state.logs().cursors("t/0")).isEmpty();
 
         giveQueue("t/0", "other");
         accept(new Command.ConfigureTopicQueue(2, series("t"), "other", LETTERS, List.of(1L, 1L)));
         accept(new Command.ConfigureTopicQueue(2, series("t"), "other", LETTERS, List.of()));
 
-        assertThat(new Queues(logs.index).offset(id("t/0"), "other")).contains(0L);
-        assertThat(new Queues(logs.index).offset(id("t/1"), "other")).contains(1L);
+        assertThat(logs.state.queues().offset(id("t/0"), "other")).contains(0L);
+        assertThat(logs.state.queues().offset(id("t/1"), "other")).contains(1L);
     }
 
     @Test
@@ -184,7 +184,7 @@ class TopicStateTest {
         accept(new Command.MoveTopicCursor(2, series("t"), "q", List.of(), false));
         accept(new Command.GrowSeries(2, series("t"), 1001));
 
-        assertThat(logs.index.cursors("t/1000")).containsOnlyKeys("share/g");
+        assertThat(logs.state.logs().cursors("t/1000")).containsOnlyKeys("share/g");
         assertThat(logs.refusal(new Command.ConfigureTopicQueue(1, series("t"), "q", LETTERS, List.of())))
                 .isEqualTo(Reason.TOPIC_CONFLICT);
     }
@@ -203,17 +203,17 @@ class TopicStateTest {
             accept(new Command.Create(10 + number, "account/" + number));
         }
         accept(new Command.ConfigureSeries(series("account"), Map.of(), "walnut.webhook_key=json:/id\n"));
-        List<TopicInfo> shown = logs.index.topics().preview("", 100, _ -> {});
+        List<TopicInfo> shown = logs.state.topics().preview("", 100, _ -> {});
 
         accept(new Command.Upgrade(StateVersion.STORED_TOPICS));
 
-        assertThat(logs.index.topics().preview("", 100, _ -> {})).isEqualTo(shown);
+        assertThat(logs.state.topics().preview("", 100, _ -> {})).isEqualTo(shown);
         assertThat(shown)
                 .filteredOn(topic -> topic.state().declared())
                 .extracting(TopicInfo::name)
                 .containsExactly("grown", "old");
         assertThat(topic("grown").sizes()).containsExactly(3, 2);
-        assertThat(logs.index.cursors("grown/2")).containsOnlyKeys("all");
+        assertThat(logs.state.logs().cursors("grown/2")).containsOnlyKeys("all");
     }
 
     @Test
@@ -245,7 +245,7 @@ class TopicStateTest {
             ByteBuffer bytes = command.encode();
             assertThat(Command.decode(bytes)).isEqualTo(command);
             bytes.put(random.nextInt(10, bytes.limit()), (byte) random.nextInt());
-            assertThat(logs.index.apply(100L + round, bytes)).isNotNull();
+            assertThat(logs.state.apply(100L + round, bytes)).isNotNull();
 
             var text = new StringBuilder(attributes.encode());
             text.setCharAt(random.nextInt(text.length()), (char) random.nextInt(128));

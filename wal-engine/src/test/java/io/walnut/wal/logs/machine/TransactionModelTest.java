@@ -78,15 +78,15 @@ class TransactionModelTest {
             }
         }
         assertThat(seen).contains(Reason.FENCED, Reason.TRANSACTION_STATE, Reason.LOG_SEALED);
-        assertThat(logs.index.images.layers.files()).isNotEmpty();
+        assertThat(logs.state.images.layers.files()).isNotEmpty();
 
         model.keySet().forEach(name -> logs.apply(new Command.Delete(name, Command.ANY_LOG)));
         for (int round = 1; round <= 2; round++) {
-            logs.index.transactionExpiry(nowMs + round * 1000L, IDLE_MS, 2).forEach(logs::apply);
+            logs.state.transactions().expiry(nowMs + round * 1000L, IDLE_MS, 2).forEach(logs::apply);
         }
         logs.maintain();
-        assertThat(logs.index.heapUsage().bytes()).isZero();
-        assertThat(logs.index.neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
+        assertThat(logs.state.heapUsage().bytes()).isZero();
+        assertThat(logs.state.batches().neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
     }
 
     private void step() throws IOException, MalformedException {
@@ -142,9 +142,9 @@ class TransactionModelTest {
         } else if (choice < 94) {
             logs.maintain();
         } else if (choice < 97) {
-            HeapUsage.Amount before = logs.index.heapUsage().transactions();
+            HeapUsage.Amount before = logs.state.heapUsage().transactions();
             logs.restart(new Command.EndTransaction(nowMs, id, producer, false));
-            assertThat(logs.index.heapUsage().transactions()).isEqualTo(before);
+            assertThat(logs.state.heapUsage().transactions()).isEqualTo(before);
         } else {
             change(name, log);
         }
@@ -195,7 +195,7 @@ class TransactionModelTest {
     }
 
     private void expire() {
-        logs.index.transactionExpiry(nowMs, IDLE_MS, 2).forEach(command -> expect(null, command));
+        logs.state.transactions().expiry(nowMs, IDLE_MS, 2).forEach(command -> expect(null, command));
         new TreeMap<>(ids).forEach((id, known) -> {
             if (known.status == Status.OPEN && nowMs - known.sinceMs >= TIMEOUT_MS) {
                 end(known, false);
@@ -227,14 +227,14 @@ class TransactionModelTest {
     }
 
     private void compare() {
-        assertThat(logs.index.transactions().stream()
+        assertThat(logs.state.transactions().all().stream()
                         .map(known -> new ModelId(known.producer(), known.status(), known.sinceMs()))
                         .toList())
                 .isEqualTo(List.copyOf(ids.values()));
         model.forEach((name, log) -> {
-            LogStateMachine.Span span =
-                    logs.index.span(log.id, 0, Integer.MAX_VALUE).orElseThrow();
-            List<OpenTransaction> open = logs.index.openTransactions(log.id);
+            Batches.Span span =
+                    logs.state.batches().span(log.id, 0, Integer.MAX_VALUE).orElseThrow();
+            List<OpenTransaction> open = logs.state.transactions().openIn(log.id);
             Long[] found = new Long[(int) span.log().endOffset()];
             span.batches()
                     .forEach(batch -> Arrays.fill(found, (int) batch.baseOffset(), (int) batch.endOffset(), VISIBLE));
@@ -250,13 +250,13 @@ class TransactionModelTest {
                     .isEqualTo(log.offsets.subList(log.start, log.offsets.size()));
             assertThat(open.stream().map(each -> each.producer().producerId()).toList())
                     .isEqualTo(List.copyOf(log.joined));
-            assertThat(logs.index.stableOffset(log.id))
+            assertThat(logs.state.transactions().stableOffset(log.id))
                     .hasValue(Math.max(
                             log.start,
                             log.offsets.stream()
                                     .takeWhile(state -> state <= VISIBLE)
                                     .count()));
-            assertThat(logs.index.details(name).orElseThrow().bytes())
+            assertThat(logs.state.logs().details(name).orElseThrow().bytes())
                     .isEqualTo(span.batches().stream()
                             .mapToLong(BatchLocation::count)
                             .sum());

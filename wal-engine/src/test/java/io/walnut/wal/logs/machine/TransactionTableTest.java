@@ -71,7 +71,7 @@ class TransactionTableTest {
     }
 
     private LogInfo log() {
-        return logs.index.describe(1).orElseThrow();
+        return logs.state.logs().describe(1).orElseThrow();
     }
 
     private static AppendItem conditional(long expectedOffset, long writerEpoch) {
@@ -115,7 +115,7 @@ class TransactionTableTest {
     }
 
     private boolean isPinned() {
-        return logs.index.transaction("t").orElseThrow().pinned();
+        return logs.state.transactions().find("t").orElseThrow().pinned();
     }
 
     @ParameterizedTest
@@ -127,9 +127,9 @@ class TransactionTableTest {
                         ? new Command.Append(5, List.of(conditional(Command.ANY_OFFSET, 1)))
                         : new Command.Fence("a", 1, 1));
 
-        assertThat(logs.index.stableOffset(1)).hasValue(log().endOffset());
+        assertThat(logs.state.transactions().stableOffset(1)).hasValue(log().endOffset());
         assertThat(logs.refusal(end(true))).isEqualTo(Reason.FENCED);
-        assertThat(logs.index.locate(1, 0, 9)).hasSize(byAppend ? 1 : 0);
+        assertThat(logs.state.batches().locate(1, 0, 9)).hasSize(byAppend ? 1 : 0);
     }
 
     @Test
@@ -151,14 +151,14 @@ class TransactionTableTest {
         assertThat(append(conditional(2, 1))).isNull();
 
         logs.apply(join(5, FIRST));
-        logs.index.transactionExpiry(105, DAY_MS, 10).forEach(logs::apply);
+        logs.state.transactions().expiry(105, DAY_MS, 10).forEach(logs::apply);
         assertThat(logs.refusal(end(false))).isEqualTo(Reason.FENCED);
         assertThat(logs.refusal(init("t", FIRST))).isEqualTo(Reason.FENCED);
     }
 
     @Test
     void aProducerContinuesInTheNextEpochAfterATimeout() {
-        logs.index.transactionExpiry(105, DAY_MS, 10).forEach(logs::apply);
+        logs.state.transactions().expiry(105, DAY_MS, 10).forEach(logs::apply);
 
         assertThat(logs.refusal(end(true))).isEqualTo(Reason.FENCED);
         assertThat(logs.refusal(end(false))).isNull();
@@ -169,14 +169,14 @@ class TransactionTableTest {
     @Test
     void theProducerOfAFinishedTransactionIsSmallExpiresAndCanContinue() {
         append(item(7, 0, 0).inTransaction());
-        HeapUsage.Amount small = logs.index.heapUsage().producers();
+        HeapUsage.Amount small = logs.state.heapUsage().producers();
         IntStream.range(1, 40).forEach(i -> append(item(7, 0, i).inTransaction()));
         logs.apply(end(true));
-        assertThat(logs.index.heapUsage().producers()).isEqualTo(small);
+        assertThat(logs.state.heapUsage().producers()).isEqualTo(small);
 
         var idle = new IdleProducers(DAY_MS);
-        idle.search(logs.index, 2 * DAY_MS).steps().forEach(step -> logs.apply(idle.command(2 * DAY_MS, step)));
-        assertThat(logs.index.producer(1, 7)).isEmpty();
+        idle.search(logs.state, 2 * DAY_MS).steps().forEach(step -> logs.apply(idle.command(2 * DAY_MS, step)));
+        assertThat(logs.state.producers().position(1, 7)).isEmpty();
 
         logs.apply(join(2 * DAY_MS, FIRST));
         assertThat(append(item(7, 0, 40).inTransaction())).isEqualTo(Reason.OUT_OF_SEQUENCE);
@@ -194,7 +194,7 @@ class TransactionTableTest {
         assertThat(logs.apply(init("t", FIRST))).isEqualTo(new Result.Initialized(second));
         logs.apply(join(5, second));
         assertThat(logs.refusal(init("t", FIRST))).isEqualTo(Reason.FENCED);
-        assertThat(logs.index.openTransactions(1)).hasSize(1);
+        assertThat(logs.state.transactions().openIn(1)).hasSize(1);
 
         logs.apply(init("t", null));
         assertThat(logs.refusal(init("t", FIRST))).isEqualTo(Reason.FENCED);
@@ -216,8 +216,8 @@ class TransactionTableTest {
 
     @Test
     void aLateTimeoutSparesTheNextTransaction() {
-        assertThat(logs.index.transactionExpiry(104, DAY_MS, 10)).isEmpty();
-        Command timeout = logs.index.transactionExpiry(105, DAY_MS, 10).getFirst();
+        assertThat(logs.state.transactions().expiry(104, DAY_MS, 10)).isEmpty();
+        Command timeout = logs.state.transactions().expiry(105, DAY_MS, 10).getFirst();
         logs.apply(end(true));
         logs.apply(join(106, FIRST));
         logs.apply(timeout);
@@ -231,9 +231,9 @@ class TransactionTableTest {
         logs.apply(join(DAY_MS, FIRST));
         logs.apply(new Command.Rewind(1000));
 
-        assertThat(logs.index.transaction("t").orElseThrow().sinceMs()).isEqualTo(1000);
-        assertThat(logs.index.transactionExpiry(1099, DAY_MS, 10)).isEmpty();
-        logs.index.transactionExpiry(1100, DAY_MS, 10).forEach(logs::apply);
+        assertThat(logs.state.transactions().find("t").orElseThrow().sinceMs()).isEqualTo(1000);
+        assertThat(logs.state.transactions().expiry(1099, DAY_MS, 10)).isEmpty();
+        logs.state.transactions().expiry(1100, DAY_MS, 10).forEach(logs::apply);
         assertThat(logs.refusal(end(true))).isEqualTo(Reason.FENCED);
     }
 
@@ -247,15 +247,15 @@ class TransactionTableTest {
         logs.apply(new Command.Configure(0, "a", 1, false, Map.of(Setting.MAX_AGE_MS, 1L, Setting.COMPACT_BY_KEY, 1L)));
         append(item(0, 0, 0), item(7, 0, 0).inTransaction(), item(0, 0, 0));
 
-        logs.index.expiry(50, 10).forEach(logs::apply);
+        logs.state.retention().expiry(50, 10).forEach(logs::apply);
         assertThat(log().startOffset()).isEqualTo(1);
-        assertThat(logs.index.expiry(50, 10)).isEmpty();
-        assertThat(logs.index.compactableEnd(1, 50)).isEqualTo(1);
-        assertThat(logs.index.dueToBeCompacted(50)).isEmpty();
+        assertThat(logs.state.retention().expiry(50, 10)).isEmpty();
+        assertThat(logs.state.compactions().compactableEnd(1, 50)).isEqualTo(1);
+        assertThat(logs.state.compactions().due(50)).isEmpty();
 
         logs.apply(end(true));
-        assertThat(logs.index.dueToBeCompacted(50)).containsExactly(1L);
-        logs.index.expiry(50, 10).forEach(logs::apply);
+        assertThat(logs.state.compactions().due(50)).containsExactly(1L);
+        logs.state.retention().expiry(50, 10).forEach(logs::apply);
         assertThat(log().startOffset()).isEqualTo(3);
     }
 
@@ -267,15 +267,15 @@ class TransactionTableTest {
         append(twoBytes, twoBytes, twoBytes);
         IntStream.range(0, 10).forEach(i -> append(item(7, 0, i).inTransaction()));
 
-        logs.index.expiry(50, 10).forEach(logs::apply);
+        logs.state.retention().expiry(50, 10).forEach(logs::apply);
         assertThat(log().startOffset()).isEqualTo(start);
 
         logs.apply(end(false));
         logs.restart();
-        assertThat(logs.index.expiry(50, 10)).isEmpty();
+        assertThat(logs.state.retention().expiry(50, 10)).isEmpty();
 
         append(twoBytes);
-        logs.index.expiry(50, 10).forEach(logs::apply);
+        logs.state.retention().expiry(50, 10).forEach(logs::apply);
         assertThat(log().startOffset()).isEqualTo(start + 1);
     }
 
@@ -301,21 +301,21 @@ class TransactionTableTest {
         logs.apply(end(true));
 
         logs.apply(idle.command(2 * DAY_MS, List.of(1L)));
-        assertThat(idle.search(logs.index, 2 * DAY_MS).steps()).isEmpty();
+        assertThat(idle.search(logs.state, 2 * DAY_MS).steps()).isEmpty();
         logs.apply(join(2 * DAY_MS, FIRST));
         assertThat(append(item(7, 0, 1).inTransaction())).isNull();
         logs.apply(end(true));
 
         logs.apply(expires ? new Command.ExpireTransactions(4 * DAY_MS, DAY_MS, List.of(7L)) : init("t", null));
-        idle.search(logs.index, 4 * DAY_MS).steps().forEach(step -> logs.apply(idle.command(4 * DAY_MS, step)));
-        assertThat(logs.index.producer(1, 7)).isEmpty();
+        idle.search(logs.state, 4 * DAY_MS).steps().forEach(step -> logs.apply(idle.command(4 * DAY_MS, step)));
+        assertThat(logs.state.producers().position(1, 7)).isEmpty();
     }
 
     @Test
     void listenersLearnOfAnAbortAndItsBatches() {
         append(item(7, 0, 0).inTransaction());
         List<String> events = new ArrayList<>();
-        logs.index.addListener(new LogStateMachine.Listener() {
+        logs.state.addListener(new LogStateMachine.Listener() {
             @Override
             public void changed(long logId) {
                 events.add("changed " + logId);
@@ -329,7 +329,7 @@ class TransactionTableTest {
         logs.apply(end(false));
 
         assertThat(events).containsExactly("removed 4", "changed 1");
-        assertThat(logs.index.neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
+        assertThat(logs.state.batches().neededLsn()).isEqualTo(LogStateMachine.NEEDS_NONE);
     }
 
     @Test
@@ -355,24 +355,24 @@ class TransactionTableTest {
             logs.apply(end(false));
         }
         logs.restart();
-        assertThat(logs.index.heapUsage().compactedRanges().bytes()).isLessThan(4000);
+        assertThat(logs.state.heapUsage().compactedRanges().bytes()).isLessThan(4000);
 
-        var full = new HeapLimit(logs.index.heapUsage().bytes());
-        assertThat(full.refuses(logs.index, join(5, FIRST))).contains(HeapUsage.Kind.COMPACTED_RANGES);
-        assertThat(full.refuses(logs.index, new Command.JoinTransaction(5, "t", FIRST, List.of(2L))))
+        var full = new HeapLimit(logs.state.heapUsage().bytes());
+        assertThat(full.refuses(logs.state, join(5, FIRST))).contains(HeapUsage.Kind.COMPACTED_RANGES);
+        assertThat(full.refuses(logs.state, new Command.JoinTransaction(5, "t", FIRST, List.of(2L))))
                 .isEmpty();
         logs.apply(new Command.Trim("a", 1, 1000));
-        assertThat(full.refuses(logs.index, join(5, FIRST))).isEmpty();
+        assertThat(full.refuses(logs.state, join(5, FIRST))).isEmpty();
     }
 
     @Test
     void aFullHeapRefusesNewWorkButLetsTransactionsEnd() {
         var full = new HeapLimit(1);
 
-        assertThat(full.refuses(logs.index, init("new", null))).contains(HeapUsage.Kind.TRANSACTIONS);
-        assertThat(full.refuses(logs.index, join(5, FIRST))).contains(HeapUsage.Kind.TRANSACTIONS);
-        assertThat(full.refuses(logs.index, init("t", null))).isEmpty();
-        assertThat(full.refuses(logs.index, end(false))).isEmpty();
+        assertThat(full.refuses(logs.state, init("new", null))).contains(HeapUsage.Kind.TRANSACTIONS);
+        assertThat(full.refuses(logs.state, join(5, FIRST))).contains(HeapUsage.Kind.TRANSACTIONS);
+        assertThat(full.refuses(logs.state, init("t", null))).isEmpty();
+        assertThat(full.refuses(logs.state, end(false))).isEmpty();
     }
 
     @Test
@@ -384,8 +384,8 @@ class TransactionTableTest {
         assertThat(logs.refusal(init("new", null))).isEqualTo(Reason.TRANSACTION_LIMIT);
         assertThat(logs.refusal(init("t", null))).isNull();
 
-        assertThat(logs.index.transactionExpiry(DAY_MS, 7 * DAY_MS, 4096)).isEmpty();
-        new TransactionalIdShares(logs.index.transactions())
+        assertThat(logs.state.transactions().expiry(DAY_MS, 7 * DAY_MS, 4096)).isEmpty();
+        new TransactionalIdShares(logs.state.transactions().all())
                 .eviction(90_000, DAY_MS, 4096)
                 .forEach(logs::apply);
         assertThat(logs.refusal(init("new", null))).isNull();
@@ -401,7 +401,7 @@ class TransactionTableTest {
                 .isEqualTo(Reason.TRANSACTION_LIMIT);
 
         logs.apply(end(false));
-        assertThat(logs.index.batchesInHeap()).isEqualTo(LogTransactions.MAX_RANGES);
+        assertThat(logs.state.batches().inHeap()).isEqualTo(LogTransactions.MAX_RANGES);
     }
 
     @ParameterizedTest
@@ -421,7 +421,7 @@ class TransactionTableTest {
         assertThat(logs.refusal(end)).isEqualTo(Reason.FENCED);
         assertThat(logs.refusal(join(5, FIRST))).isEqualTo(Reason.FENCED);
         assertThat(append(item(7, 0, 1).inTransaction())).isEqualTo(Reason.FENCED);
-        assertThat(logs.index.transaction("t").orElseThrow().status()).isEqualTo(TransactionInfo.Status.OPEN);
+        assertThat(logs.state.transactions().find("t").orElseThrow().status()).isEqualTo(TransactionInfo.Status.OPEN);
     }
 
     @Test
@@ -445,7 +445,7 @@ class TransactionTableTest {
         append(item(7, 0, 0).inTransaction().withRecordTimes(new RecordTimes(3, false)));
         logs.apply(new Command.ConfigureSeries(new LogSeries("a", 1, 0), Map.of(), "x"));
         logs.apply(new Command.ChangeAccess(new TreeMap<>(Map.of("k", "v"))));
-        byte[] image = LogStateMachineModelTest.save(logs.index);
+        byte[] image = LogStateMachineModelTest.save(logs.state);
 
         String producer = "0000000000000007" + "00000000";
         assertThat(HexFormat.of().formatHex(image, 0, image.length - 4))

@@ -34,7 +34,7 @@ class TransactionalIdSharesTest {
     }
 
     private TransactionalIdShares shares() {
-        return new TransactionalIdShares(logs.index.transactions());
+        return new TransactionalIdShares(logs.state.transactions().all());
     }
 
     @ParameterizedTest
@@ -53,13 +53,13 @@ class TransactionalIdSharesTest {
                                     .collect(Collectors.joining()));
             };
             logs.apply(next);
-            if (logs.index.heapUsage().transactions().count() > CAPACITY) {
+            if (logs.state.heapUsage().transactions().count() > CAPACITY) {
                 shares().eviction(CAPACITY, ++nowMs, 20).forEach(logs::apply);
-                assertThat(logs.index.transactions()).hasSize(950);
-                assertThat(logs.index.transaction(next.id())).isPresent();
+                assertThat(logs.state.transactions().all()).hasSize(950);
+                assertThat(logs.state.transactions().find(next.id())).isPresent();
             }
         }
-        assertThat(logs.index.transactions())
+        assertThat(logs.state.transactions().all())
                 .filteredOn(known -> known.id().startsWith("billing"))
                 .hasSize(50);
     }

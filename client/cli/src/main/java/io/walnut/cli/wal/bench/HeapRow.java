@@ -84,14 +84,14 @@ record HeapRow(String id, String workload, What what) implements Row {
 
     private static double idleNamedLog() {
         long before = usedBytes();
-        LogStateMachine index = new LogStateMachine();
+        LogStateMachine state = new LogStateMachine();
         try {
             for (int i = 0; i < IDLE_LOGS; i++) {
-                index.apply(i, new Command.Create(1000, "log-%07d".formatted(i)).encode());
+                state.apply(i, new Command.Create(1000, "log-%07d".formatted(i)).encode());
             }
             return (double) (usedBytes() - before) / IDLE_LOGS - NAME_BYTES;
         } finally {
-            Reference.reachabilityFence(index);
+            Reference.reachabilityFence(state);
         }
     }
 

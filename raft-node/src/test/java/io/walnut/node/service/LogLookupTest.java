@@ -10,7 +10,7 @@ import io.walnut.wal.logs.LogPolicy.Setting;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-class KeyLookupsTest {
+class LogLookupTest {
     @Test
     void aLogThatWasDeletedAfterItsLookupIsNotCalledUncompacted() throws Exception {
         try (var group = new InMemoryGroup(44 << 20);
@@ -18,9 +18,9 @@ class KeyLookupsTest {
             LogInfo log = service.logs()
                     .create(CALL, "a", Map.of(Setting.COMPACT_BY_KEY, 1L), false)
                     .log();
-            KeyLookups.requireCompacted(group.replica, log);
+            LogLookup.requireCompacted(group.replica, log);
             service.logs().delete(CALL, "a", log.id(), false);
-            assertThatThrownBy(() -> KeyLookups.requireCompacted(group.replica, log))
+            assertThatThrownBy(() -> LogLookup.requireCompacted(group.replica, log))
                     .isInstanceOfSatisfying(
                             ServiceException.class,
                             e -> assertThat(e.code()).isEqualTo(ServiceException.Code.LOG_NOT_FOUND));

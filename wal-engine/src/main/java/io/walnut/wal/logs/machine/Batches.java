@@ -1,0 +1,202 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.AccessTable;
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.HeapUsage;
+import io.walnut.wal.logs.LiveOffsets;
+import io.walnut.wal.logs.LogAttributes;
+import io.walnut.wal.logs.LogDetails;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.NewerCommandException;
+import io.walnut.wal.logs.NewerImageException;
+import io.walnut.wal.logs.OpenTransaction;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.ProducerInfo;
+import io.walnut.wal.logs.ProducerPosition;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.Result.Rejection;
+import io.walnut.wal.logs.Rewinds;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.TopicState;
+import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.UnsupportedCommandException;
+import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.check.Violations;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.Alter;
+import io.walnut.wal.logs.command.Command.Append;
+import io.walnut.wal.logs.command.Command.CommitCursor;
+import io.walnut.wal.logs.command.Command.Compact;
+import io.walnut.wal.logs.command.Command.Configure;
+import io.walnut.wal.logs.command.Command.Create;
+import io.walnut.wal.logs.command.Command.Delete;
+import io.walnut.wal.logs.command.Command.Expire;
+import io.walnut.wal.logs.command.Command.Fence;
+import io.walnut.wal.logs.command.Command.Lease;
+import io.walnut.wal.logs.command.Command.OpenProducer;
+import io.walnut.wal.logs.command.Command.ResolveProducer;
+import io.walnut.wal.logs.command.Command.Retain;
+import io.walnut.wal.logs.command.Command.Rewind;
+import io.walnut.wal.logs.command.Command.Seal;
+import io.walnut.wal.logs.command.Command.Transaction;
+import io.walnut.wal.logs.command.Command.Trim;
+import io.walnut.wal.logs.command.Command.Upgrade;
+import io.walnut.wal.logs.command.FirstAppend;
+import io.walnut.wal.logs.command.KeyChecks;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.image.Image;
+import io.walnut.wal.logs.image.ImageCapture;
+import io.walnut.wal.logs.image.ImageReader;
+import io.walnut.wal.logs.image.Images;
+import io.walnut.wal.logs.image.LogIds;
+import io.walnut.wal.logs.index.Chunk;
+import io.walnut.wal.logs.index.FiledBatches;
+import io.walnut.wal.logs.index.IndexFiles;
+import io.walnut.wal.logs.index.LogBatches;
+import io.walnut.wal.logs.index.RecordTimeSearch;
+import io.walnut.wal.logs.index.SearchKey;
+import io.walnut.wal.logs.state.CursorState;
+import io.walnut.wal.logs.state.DueLogs;
+import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.LogsById;
+import io.walnut.wal.logs.state.LogsByName;
+import io.walnut.wal.logs.state.NeededLsns;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Queue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.function.LongFunction;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Finds the batches of logs in the WAL. The methods may read index files, and throw {@link java.io.UncheckedIOException} if that fails. Thread-safe. */
+public final class Batches {
+    private final LogStateMachine state;
+
+    Batches(LogStateMachine state) {
+        this.state = state;
+    }
+
+    /**
+     * Returns the locations of up to {@code limit} batches, starting with the one that contains {@code offset}. Returns an
+     * empty list if the log does not exist or ends there. If the offset was trimmed or archived, the result begins at the
+     * first local batch.
+     */
+    public List<BatchLocation> locate(long logId, long offset, int limit) {
+        return span(logId, offset, limit).map(Span::batches).orElse(List.of());
+    }
+
+    /**
+     * Returns the offset of the first record appended at or after a time, or the end of the log if there is none. Empty if
+     * the log does not exist. If that record is archived, returns the first live offset of its extent.
+     */
+    public Optional<Long> offsetAt(long logId, long timestampMs) {
+        return state.read(logId, log -> log.offsetAt(state.rewinds().stored(timestampMs)));
+    }
+
+    /**
+     * Skips the batches whose records all have a time below {@code timeMs}, and returns the first remaining offset from {@code fromOffset}
+     * on, or {@code toOffset} if there is none below that. The caller must read the batch there, because its {@code RecordTimes} may be
+     * unknown, or come from a record that was removed. Empty if the log does not exist.
+     */
+    public Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs) {
+        return state.read(logId, log -> new RecordTimeSearch(log, state.rewinds(), fromOffset, toOffset).first(timeMs));
+    }
+
+    /**
+     * Returns the highest known record time of the live batches below an offset, or {@link Long#MIN_VALUE}. The record with that time may
+     * have been removed. Empty if the log does not exist.
+     */
+    public Optional<Long> highestRecordTime(long logId, long toOffset) {
+        return state.read(logId, log -> new RecordTimeSearch(log, state.rewinds(), 0, toOffset).highest());
+    }
+
+    /** A log, some of its batches and its compacted ranges, all at the same moment. */
+    public record Span(LogInfo log, List<BatchLocation> batches, Compaction compaction) {}
+
+    /** Returns the same batches as {@link #locate}, with what a reader needs to explain missing offsets. */
+    public Optional<Span> span(long logId, long offset, int limit) {
+        return state.read(logId, log -> {
+            Rewinds current = state.rewinds();
+            return new Span(current.visible(log.info()), current.visible(log.from(offset, limit)), log.compaction());
+        });
+    }
+
+    /**
+     * Visits the batches from {@code fromLsn} up to, but not including, {@code toLsn}, sorted by log and offset. It visits all that
+     * were appended before the call and are still live when it returns. The visitor may block.
+     */
+    public void eachBatch(long fromLsn, long toLsn, BiConsumer<LogInfo, BatchLocation> visitor) {
+        eachLiveBatch(fromLsn, toLsn, (log, _, batch) -> visitor.accept(log, batch));
+    }
+
+    /** Receives a batch, and the offsets that its log had when the batch was found. */
+    public interface BatchVisitor {
+        void visit(LogInfo log, LiveOffsets live, BatchLocation batch);
+    }
+
+    /** Like {@link #eachBatch}, for a visitor that looks at single records. */
+    public void eachLiveBatch(long fromLsn, long toLsn, BatchVisitor visitor) {
+        for (Iterator<LogState> logs = state.byId.storedInOrder(0); logs.hasNext(); ) {
+            LogState next = logs.next();
+            if (next.overlaps(fromLsn, toLsn)) {
+                Optional<LogInfo> _ = state.readStored(next.id, log -> {
+                    Rewinds times = state.rewinds();
+                    LogInfo info = times.visible(log.info());
+                    LiveOffsets live = log.live();
+                    log.visit(SearchKey.LSN, fromLsn, batch -> {
+                        if (batch.lsn < toLsn) {
+                            visitor.visit(info, live, times.visible(batch.batch()));
+                        }
+                        return batch.lsn < toLsn;
+                    });
+                    return info;
+                });
+            }
+        }
+    }
+
+    /** Returns the number of index files. */
+    public int fileCount() {
+        return state.files().list.size() + state.images.layers.files().size();
+    }
+
+    /** Returns the number of batches whose locations are in the heap, where each takes about eight bytes. */
+    public long inHeap() {
+        return state.batchesInHeap.get();
+    }
+
+    /** Returns the lowest LSN that any log needs for its records, or {@link LogStateMachine#NEEDS_NONE}. The WAL may be trimmed below it. */
+    public long neededLsn() {
+        return state.needed.lowest();
+    }
+
+    /** Returns the name of the log that needs {@link #neededLsn}, if any log has records. */
+    public Optional<String> oldestLog() {
+        return state.needed.oldest().map(LogState::name);
+    }
+}
