@@ -23,7 +23,7 @@
     <module>wal-engine</module>
     <module>raft-node</module>
     <module>raft-node/kafka</module>
-    <module>client/cli</module>
+    <module>raft-node/cli</module>
     <module>deploy</module>
     <module>chaos-tests</module>
     <module>chaos-tests/simulation</module>

@@ -168,7 +168,7 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>A service that embeds a node must not get the libraries of the command line or of Kafka. Put the code that needs this one into client/cli or raft-node/kafka.</message>
+                  <message>A service that embeds a node must not get the libraries of the command line or of Kafka. Put the code that needs this one into raft-node/cli or raft-node/kafka.</message>
                   <excludes>
                     <exclude>ch.qos.logback</exclude>
                     <exclude>com.github.freva</exclude>

@@ -26,7 +26,7 @@ class CheckoutBuildTest {
     void createCheckout() throws IOException {
         FakeCheckout.create(root);
         greeting("one");
-        write("client/cli/src/main/java/io/walnut/node/Main.java", """
+        write("raft-node/cli/src/main/java/io/walnut/node/Main.java", """
                 package io.walnut.node;
                 class Main {
                     public static void main(String[] args) { System.out.print(p.Greeting.text()); }

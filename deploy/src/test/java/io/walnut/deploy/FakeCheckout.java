@@ -14,7 +14,7 @@ final class FakeCheckout {
         for (String module : List.of(
                 "",
                 "client",
-                "client/cli",
+                "raft-node/cli",
                 "client/testcontainers",
                 "wal-engine",
                 "raft-node",

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import static com.tngtech.archunit.core.domain.properties.CanBeAnnotated.Predicates.annotatedWith;
 import static com.tngtech.archunit.core.domain.JavaAccess.Predicates.target;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackage;
@@ -19,11 +20,12 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.walnut.node.service.call.ServiceInternal;
 import io.walnut.node.append.CommandLog;
 import io.walnut.node.security.AuditLog;
 import io.walnut.node.security.TlsContexts;
-import io.walnut.node.service.LogLeader;
-import io.walnut.node.service.LogReplica;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.io.ObjectInputStream;
@@ -84,7 +86,7 @@ class ArchitectureTest {
                     "io.walnut.node.append..",
                     "io.walnut.node.read..",
                     "io.walnut.node.retention..",
-                    "io.walnut.node.service.group..")
+                    "io.walnut.node.service.raft..")
             .orShould()
             .dependOnClassesThat()
             .belongToAnyOf(LogReplica.class, LogLeader.class);
@@ -118,7 +120,7 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule onlyTheServiceLayerAuditsChanges = noClasses()
             .that()
-            .resideOutsideOfPackage("io.walnut.node.service")
+            .resideOutsideOfPackage("io.walnut.node.service..")
             .should()
             .accessTargetWhere(target(nameMatching("changed")).and(target(owner(type(AuditLog.class)))));
 
@@ -232,4 +234,12 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule packagesHaveNoCycles =
             slices().matching("io.walnut.(**)").should().beFreeOfCycles();
+
+    @ArchTest
+    static final ArchRule onlyTheServiceLayerUsesItsInternalMembers = noClasses()
+            .that()
+            .resideOutsideOfPackage("io.walnut.node.service..")
+            .should()
+            .accessTargetWhere(target(annotatedWith(ServiceInternal.class)));
+
 }

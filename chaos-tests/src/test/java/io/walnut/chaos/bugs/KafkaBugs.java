@@ -1,7 +1,7 @@
 package io.walnut.chaos.bugs;
 
 import io.walnut.node.kafka.wire.KafkaRequest;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.command.Command;

@@ -291,14 +291,14 @@ final class PlantedBugs {
                         "newer-format-taken-for-damage",
                         FaultClass.UPGRADE,
                         suite("raft-node", "io.walnut.node.raft.vote.RaftMetaTest")),
-                bug("alarms-stay-at-the-leader", suite("client/cli", "io.walnut.node.AlarmsTest")),
+                bug("alarms-stay-at-the-leader", suite("raft-node/cli", "io.walnut.node.AlarmsTest")),
                 bug("full-disk-acknowledged", DISK_FULL, raftLog),
                 bug("async-flush", SYNC_ERROR, raftLog),
                 bug(
                         "snapshot-received-unverified",
                         SNAPSHOT_INSTALL,
                         suite("raft-node", "io.walnut.node.raft.snapshot.SnapshotTransferTest")),
-                bug("prune-what-backups-need", suite("client/cli", "io.walnut.node.BackupTest")),
+                bug("prune-what-backups-need", suite("raft-node/cli", "io.walnut.node.BackupTest")),
                 bug("deposed-leader-heard", PAUSE, raftLog),
                 // In chaos runs, a member that is behind is seldom the first to stand for election.
                 bug("vote-for-a-shorter-log", PARTITION_LEADER, deposed),

@@ -2,11 +2,11 @@ package io.walnut.node.grpc;
 
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
-import io.walnut.node.service.AppendOperations;
-import io.walnut.node.service.AppendReceipt;
-import io.walnut.node.service.AppendSequence;
-import io.walnut.node.service.CallContext;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.append.AppendOperations;
+import io.walnut.node.service.state.AppendReceipt;
+import io.walnut.node.service.append.AppendSequence;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import java.util.ArrayDeque;

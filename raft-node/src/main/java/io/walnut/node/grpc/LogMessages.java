@@ -1,10 +1,10 @@
 package io.walnut.node.grpc;
 
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
-import io.walnut.node.service.LogDescription;
-import io.walnut.node.service.OffsetSpec;
-import io.walnut.node.service.SettingValues;
-import io.walnut.node.service.WebHook;
+import io.walnut.node.service.log.LogDescription;
+import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.log.SettingValues;
+import io.walnut.node.service.log.WebHook;
 import io.walnut.protocol.v1.Cursor;
 import io.walnut.protocol.v1.LogDetails;
 import io.walnut.protocol.v1.LogInfo;

@@ -8,7 +8,7 @@ import com.google.protobuf.WireFormat;
 import io.grpc.KnownLength;
 import io.grpc.MethodDescriptor;
 import io.grpc.StatusRuntimeException;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.AppendRequest;
 import java.io.DataInputStream;

@@ -9,7 +9,7 @@ import io.walnut.client.Record;
 import io.walnut.json.InvalidJsonException;
 import io.walnut.json.RecordParser;
 import io.walnut.node.rest.wire.ProblemException;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.Header;
 import java.time.Duration;

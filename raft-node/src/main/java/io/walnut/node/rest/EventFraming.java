@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.walnut.node.rest.wire.ProblemException;
 import io.walnut.node.rest.wire.RestExchange;
-import io.walnut.node.service.TopicPosition;
-import io.walnut.node.service.TopicScan;
+import io.walnut.node.service.log.TopicPosition;
+import io.walnut.node.service.read.TopicScan;
 import java.io.IOException;
 import java.util.Objects;
 

@@ -3,8 +3,8 @@ package io.walnut.node.rest;
 import static io.walnut.text.Printable.quoted;
 
 import io.walnut.node.rest.wire.ProblemException;
-import io.walnut.node.service.ServiceOperation;
-import io.walnut.node.service.WebHook;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.WebHook;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;

@@ -6,7 +6,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import com.google.common.base.CharMatcher;
 import com.google.common.base.Splitter;
 import io.walnut.node.rest.wire.ProblemException;
-import io.walnut.node.service.JobOperations;
+import io.walnut.node.service.queue.JobOperations;
 import java.util.Arrays;
 import java.util.List;
 import java.util.regex.Matcher;

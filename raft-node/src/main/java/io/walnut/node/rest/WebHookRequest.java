@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.google.common.primitives.Bytes;
 import io.walnut.node.rest.wire.RestExchange;
-import io.walnut.node.service.WebHook;
+import io.walnut.node.service.log.WebHook;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;

@@ -13,7 +13,7 @@ import com.fasterxml.jackson.core.filter.TokenFilter;
 import com.google.common.base.Utf8;
 import io.walnut.json.JsonFields;
 import io.walnut.node.rest.wire.ProblemException;
-import io.walnut.node.service.WebHook;
+import io.walnut.node.service.log.WebHook;
 import java.io.IOException;
 
 /**

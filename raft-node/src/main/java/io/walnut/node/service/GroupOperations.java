@@ -1,6 +1,24 @@
 package io.walnut.node.service;
 
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.log.LogCatalog;
+import io.walnut.node.service.coordinator.KafkaGroups;
+import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.cursor.CursorOperations;
+import io.walnut.node.service.topic.TopicOperations;
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.coordinator.ConsumerGroup;
+import io.walnut.node.service.log.LogOffset;
+import io.walnut.node.service.queue.QueueOperations;
+import io.walnut.node.service.coordinator.ShareQueues;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.call.Consistency;
+
+import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;

@@ -1,7 +1,7 @@
 package io.walnut.node.status;
 
 import io.walnut.client.ClusterStatus;
-import io.walnut.node.service.NodeStatus;
+import io.walnut.node.service.cluster.NodeStatus;
 import io.walnut.protocol.v1.StatusResponse;
 import java.io.IOException;
 import java.util.function.Predicate;

@@ -4,7 +4,7 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.transport.FollowerFields;
-import io.walnut.node.service.group.GroupLeader;
+import io.walnut.node.service.raft.GroupLeader;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;

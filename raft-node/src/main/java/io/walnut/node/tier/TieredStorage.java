@@ -6,7 +6,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.RaftMember;
 import io.walnut.node.read.ArchiveReader;
-import io.walnut.node.service.group.GroupLeader;
+import io.walnut.node.service.raft.GroupLeader;
 import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.archive.Pack;

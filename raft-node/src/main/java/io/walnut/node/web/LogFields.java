@@ -2,10 +2,10 @@ package io.walnut.node.web;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.walnut.node.service.SettingValues;
-import io.walnut.node.service.TopicDescription;
-import io.walnut.node.service.TopicSummary;
-import io.walnut.node.service.WebHook;
+import io.walnut.node.service.log.SettingValues;
+import io.walnut.node.service.topic.TopicDescription;
+import io.walnut.node.service.topic.TopicSummary;
+import io.walnut.node.service.log.WebHook;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import java.time.Instant;
 import java.util.List;

@@ -4,7 +4,7 @@ import io.walnut.client.Header;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.node.batch.RecordPage;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.MalformedRecordException;

@@ -1,5 +1,8 @@
 package io.walnut.node.service;
 
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.cluster.NodeStatus;
+
 import com.google.common.collect.ConcurrentHashMultiset;
 import com.google.common.collect.Multiset;
 import com.google.common.io.MoreFiles;
@@ -8,8 +11,8 @@ import com.google.common.reflect.Reflection;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.service.group.GroupLeader;
-import io.walnut.node.service.group.GroupReplica;
+import io.walnut.node.service.raft.GroupLeader;
+import io.walnut.node.service.raft.GroupReplica;
 import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
@@ -47,9 +50,9 @@ public final class InMemoryGroup implements AutoCloseable {
 
     public final InMemoryMember member = new InMemoryMember();
     RuntimeException compactionFailure = new UnsupportedOperationException();
-    final GroupReplica replica;
+    public final GroupReplica replica;
     final GroupLeader leader;
-    final NodeConfig config;
+    public final NodeConfig config;
     private final Path directory;
     private final Multiset<Object> lookups = ConcurrentHashMultiset.create();
     private final Multiset<Object> listeners = ConcurrentHashMultiset.create();
@@ -58,7 +61,7 @@ public final class InMemoryGroup implements AutoCloseable {
         this(Runtime.getRuntime().maxMemory());
     }
 
-    InMemoryGroup(long heapBytes) throws IOException, ConfigException {
+    public InMemoryGroup(long heapBytes) throws IOException, ConfigException {
         directory = Files.createTempDirectory("walnut-group-");
         config = NodeConfig.load(
                 null,

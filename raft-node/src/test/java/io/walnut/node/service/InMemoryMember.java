@@ -1,5 +1,7 @@
 package io.walnut.node.service;
 
+import io.walnut.node.service.call.ServiceException;
+
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftMember;

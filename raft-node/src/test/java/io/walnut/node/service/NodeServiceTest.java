@@ -1,5 +1,19 @@
 package io.walnut.node.service;
 
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.append.CursorUpdate;
+import io.walnut.node.service.append.AppendOperations;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.state.AppendReceipt;
+import io.walnut.node.service.append.AppendSequence;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.state.CreatedLog;
+import io.walnut.node.service.read.ReadSpec;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.read.ReadSink;
+import io.walnut.node.service.read.MeteredReader;
+
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -13,7 +27,7 @@ import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
 import io.walnut.node.security.Principal;
 import io.walnut.node.security.SecureCluster;
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.wal.logs.LogInfo;
@@ -41,7 +55,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Each rule of the service layer holds for a caller that uses no protocol at all. */
-class NodeServiceTest {
+public class NodeServiceTest {
     private static final String ACCESS = """
             rights:
               - {who: "client:owner", logs: "own/*", verbs: [read, append, consume, create, alter, trim, delete]}
@@ -59,7 +73,7 @@ class NodeServiceTest {
     private final NodeService service;
     private final CallContext owner;
 
-    record TestSource(@Nullable String clientId) implements CallContext.Source {
+    public record TestSource(@Nullable String clientId) implements CallContext.Source {
         @Override
         public String address() {
             return "192.0.2.1";

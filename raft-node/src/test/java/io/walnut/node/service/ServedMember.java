@@ -1,5 +1,9 @@
 package io.walnut.node.service;
 
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.state.AppendReceipt;
+
 import static io.walnut.testing.Await.await;
 
 import io.walnut.node.config.NodeConfig;
@@ -10,8 +14,8 @@ import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.RatisMember;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.security.Caller;
-import io.walnut.node.service.group.GroupLeader;
-import io.walnut.node.service.group.GroupReplica;
+import io.walnut.node.service.raft.GroupLeader;
+import io.walnut.node.service.raft.GroupReplica;
 import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.Record;
@@ -30,8 +34,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** The service layer over a real member of a group, without ports for clients and without the leader's periodic tasks. */
-final class ServedMember implements AutoCloseable {
-    static final CallContext CALL = new CallContext(
+public final class ServedMember implements AutoCloseable {
+    public static final CallContext CALL = new CallContext(
             "test",
             Caller.inProcess("n1"),
             new NodeServiceTest.TestSource(null),
@@ -39,11 +43,11 @@ final class ServedMember implements AutoCloseable {
             Environment.system());
 
     final RaftGroupNode group;
-    final GroupReplica replica;
-    final GroupLeader leader;
-    final NodeService service;
+    public final GroupReplica replica;
+    public final GroupLeader leader;
+    public final NodeService service;
 
-    ServedMember(RaftOptions options) throws Exception {
+    public ServedMember(RaftOptions options) throws Exception {
         NodeConfig config = NodeConfig.load(
                 null,
                 Map.of(),
@@ -82,7 +86,7 @@ final class ServedMember implements AutoCloseable {
     }
 
     /** Returns the options of the members of a new group. */
-    static List<RaftOptions> options(Path directory, int size) throws IOException {
+    public static List<RaftOptions> options(Path directory, int size) throws IOException {
         List<Integer> ports = FreePorts.onLoopback(size);
         List<Peer> peers = IntStream.range(0, size)
                 .mapToObj(i -> new Peer("n" + (i + 1), "127.0.0.1", ports.get(i)))
@@ -95,7 +99,7 @@ final class ServedMember implements AutoCloseable {
                 .toList();
     }
 
-    ServedMember awaitLeading() {
+    public ServedMember awaitLeading() {
         await("the member leads", () -> group.isReadyLeader() && replica.stale().isEmpty());
         return this;
     }

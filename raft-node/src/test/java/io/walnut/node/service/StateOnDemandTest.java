@@ -1,11 +1,12 @@
 package io.walnut.node.service;
 
+
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.raft.RaftOptions;
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -2,7 +2,7 @@ package io.walnut.simulation.kafka;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Feature;
 import io.walnut.simulation.model.Model;

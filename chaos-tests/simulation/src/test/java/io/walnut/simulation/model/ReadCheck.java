@@ -2,7 +2,7 @@ package io.walnut.simulation.model;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import java.util.SortedMap;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;

@@ -4,10 +4,10 @@ import static io.walnut.node.simulation.BrokenRule.check;
 
 import com.google.protobuf.ByteString;
 import io.walnut.node.batch.RecordPage;
-import io.walnut.node.service.Consistency;
-import io.walnut.node.service.ReadSink;
-import io.walnut.node.service.ReadSpec;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.read.ReadSink;
+import io.walnut.node.service.read.ReadSpec;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.tier.ArchiveAdmin;
 import io.walnut.simulation.cluster.Damage;
 import io.walnut.simulation.cluster.SimulatedNode;

@@ -3,9 +3,9 @@ package io.walnut.simulation.topic;
 import static io.walnut.node.simulation.BrokenRule.check;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.walnut.node.service.NewBatch;
-import io.walnut.node.service.ServiceException.Code;
-import io.walnut.node.service.TopicName;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.log.TopicName;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;

@@ -14,7 +14,7 @@ import io.grpc.Status;
 import io.walnut.client.SimulatedWalnut;
 import io.walnut.client.Walnut;
 import io.walnut.node.grpc.SocketlessServer;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.ClusterServiceGrpc;

@@ -9,7 +9,7 @@ import io.walnut.client.PartitionedLog;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;

@@ -2,8 +2,8 @@ package io.walnut.simulation.topic;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.ServiceException.Code;
-import io.walnut.node.service.TopicRouter;
+import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;

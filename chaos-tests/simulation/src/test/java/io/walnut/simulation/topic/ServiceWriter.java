@@ -2,9 +2,9 @@ package io.walnut.simulation.topic;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.walnut.node.service.Consistency;
-import io.walnut.node.service.NewBatch;
-import io.walnut.node.service.TopicName;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.log.TopicName;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Reply;

@@ -1,11 +1,11 @@
 package io.walnut.simulation.topic;
 
-import io.walnut.node.service.Consistency;
-import io.walnut.node.service.NewBatch;
-import io.walnut.node.service.OffsetSpec;
-import io.walnut.node.service.ServiceException.Code;
-import io.walnut.node.service.TopicName;
-import io.walnut.node.service.WebHook;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.log.WebHook;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.WrittenRecord;

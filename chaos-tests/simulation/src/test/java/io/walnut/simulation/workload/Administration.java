@@ -3,12 +3,12 @@ package io.walnut.simulation.workload;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.batch.RecordPage;
-import io.walnut.node.service.CursorUpdate;
-import io.walnut.node.service.ImportOperations;
-import io.walnut.node.service.LogCatalog;
-import io.walnut.node.service.LogLeader;
-import io.walnut.node.service.NewBatch;
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.append.CursorUpdate;
+import io.walnut.node.service.append.ImportOperations;
+import io.walnut.node.service.log.LogCatalog;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.WrittenRecord;

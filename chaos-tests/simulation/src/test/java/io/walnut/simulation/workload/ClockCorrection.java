@@ -2,7 +2,7 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.AppendReceipt;
+import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.units.TimeSpan;
 import io.walnut.wal.logs.LogInfo;

@@ -3,10 +3,10 @@ package io.walnut.simulation.workload;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.service.Consistency;
-import io.walnut.node.service.CursorUpdate;
-import io.walnut.node.service.NewBatch;
-import io.walnut.node.service.TopicName;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.append.CursorUpdate;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.log.TopicName;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;

@@ -1,6 +1,6 @@
 package io.walnut.simulation.workload;
 
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.wal.logs.LogInfo;

@@ -2,11 +2,11 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.Consistency;
-import io.walnut.node.service.CursorUpdate;
-import io.walnut.node.service.NewBatch;
-import io.walnut.node.service.ServiceException.Code;
-import io.walnut.node.service.TopicName;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.append.CursorUpdate;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.log.TopicName;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;

@@ -1,7 +1,7 @@
 package io.walnut.simulation.workload;
 
-import io.walnut.node.service.ServiceException;
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.simulation.cluster.SimulatedNode;
 import java.util.EnumSet;
 import java.util.Set;

@@ -2,7 +2,7 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.simulation.cluster.ScriptedGroup;
 import io.walnut.simulation.model.Model;

@@ -2,13 +2,13 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.CursorUpdate;
-import io.walnut.node.service.Delivery;
-import io.walnut.node.service.JobOperations;
-import io.walnut.node.service.NewBatch;
-import io.walnut.node.service.OffsetSpec;
-import io.walnut.node.service.QueueOperations;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.append.CursorUpdate;
+import io.walnut.node.service.queue.Delivery;
+import io.walnut.node.service.queue.JobOperations;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.queue.QueueOperations;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.HeapUsage;

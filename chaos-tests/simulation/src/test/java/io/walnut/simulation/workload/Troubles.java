@@ -1,6 +1,6 @@
 package io.walnut.simulation.workload;
 
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.wal.logs.StateVersion;
 import java.time.Duration;
 import java.util.ArrayList;

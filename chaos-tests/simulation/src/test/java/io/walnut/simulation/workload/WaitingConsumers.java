@@ -2,9 +2,9 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.JobOperations;
-import io.walnut.node.service.OffsetSpec;
-import io.walnut.node.service.QueueOperations;
+import io.walnut.node.service.queue.JobOperations;
+import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.queue.QueueOperations;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.command.Settlement;
 import java.time.Duration;

@@ -2,8 +2,8 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.ServiceException;
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.wal.logs.Result;
 import java.util.ArrayList;

@@ -9,7 +9,7 @@ import io.walnut.node.raft.members.ChangeRefusedException;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.MembershipChanges;
 import io.walnut.node.raft.state.SubmitException;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.protocol.admin.v1.AddMemberRequest;
 import io.walnut.protocol.admin.v1.ListMembersRequest;
 import io.walnut.protocol.admin.v1.MemberRequest;

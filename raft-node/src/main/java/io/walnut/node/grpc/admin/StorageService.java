@@ -4,7 +4,7 @@ import io.grpc.stub.StreamObserver;
 import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.repair.StorageMaintenance;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.tier.ArchiveAdmin;
 import io.walnut.protocol.admin.v1.AcceptLossRequest;
 import io.walnut.protocol.admin.v1.DamagedPlace;

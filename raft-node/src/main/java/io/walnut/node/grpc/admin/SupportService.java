@@ -2,7 +2,7 @@ package io.walnut.node.grpc.admin;
 
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.grpc.GrpcErrors;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.support.LogControl;
 import io.walnut.node.support.NodeReport;
 import io.walnut.protocol.admin.v1.LogLevelInfo;

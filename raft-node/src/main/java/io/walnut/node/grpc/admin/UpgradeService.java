@@ -2,7 +2,7 @@ package io.walnut.node.grpc.admin;
 
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.grpc.GrpcErrors;
-import io.walnut.node.service.group.UpgradeFinalizer;
+import io.walnut.node.service.raft.UpgradeFinalizer;
 import io.walnut.protocol.admin.v1.FinalizeUpgradeRequest;
 import io.walnut.protocol.admin.v1.GetUpgradeStatusRequest;
 import io.walnut.protocol.admin.v1.PostponeUpgradeRequest;

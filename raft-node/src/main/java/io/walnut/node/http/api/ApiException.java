@@ -1,6 +1,6 @@
 package io.walnut.node.http.api;
 
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import java.util.Locale;
 
 /** Ends a request with an error. The message says what was found, what was expected and what to do. */

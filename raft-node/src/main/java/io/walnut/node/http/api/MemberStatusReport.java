@@ -7,7 +7,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.walnut.client.ClusterStatus;
 import io.walnut.node.metrics.DurationHistogram;
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.service.NodeStatus;
+import io.walnut.node.service.cluster.NodeStatus;
 import io.walnut.node.status.StatusMessages;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -2,7 +2,7 @@ package io.walnut.node.http.api;
 
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
-import io.walnut.node.service.CallContext;
+import io.walnut.node.service.call.CallContext;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 

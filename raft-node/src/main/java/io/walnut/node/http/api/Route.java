@@ -1,8 +1,8 @@
 package io.walnut.node.http.api;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.walnut.node.service.CallContext;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
 import java.io.IOException;
 import java.util.List;
 

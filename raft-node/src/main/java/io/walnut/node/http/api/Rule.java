@@ -1,8 +1,8 @@
 package io.walnut.node.http.api;
 
-import io.walnut.node.service.CallContext;
-import io.walnut.node.service.ServiceException;
-import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -3,8 +3,8 @@ package io.walnut.node.rest.wire;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpResponseStatus;
-import io.walnut.node.service.ServiceException;
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceException.Code;
 import java.util.Locale;
 
 /** Ends a request with an error in the format of RFC 9457. */

@@ -19,8 +19,8 @@ import io.grpc.netty.shaded.io.netty.handler.codec.http.TooLongHttpLineException
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
 import io.walnut.node.security.Permission;
-import io.walnut.node.service.CallContext;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.text.Printable;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;

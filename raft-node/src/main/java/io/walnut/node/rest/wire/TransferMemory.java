@@ -1,8 +1,8 @@
 package io.walnut.node.rest.wire;
 
 import io.walnut.node.net.MemoryBudget;
-import io.walnut.node.service.ServiceException;
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceException.Code;
 import java.time.Duration;
 
 /** The share of a budget that one request or response holds. For one thread. */

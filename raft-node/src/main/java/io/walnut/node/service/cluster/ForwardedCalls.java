@@ -1,13 +1,14 @@
 package io.walnut.node.service.cluster;
 
+
 import io.walnut.node.raft.LeaderRequests;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Principal;
-import io.walnut.node.service.CallContext;
-import io.walnut.node.service.ServiceException;
-import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.task.Environment;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;

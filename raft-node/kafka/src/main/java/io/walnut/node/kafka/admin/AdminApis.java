@@ -4,7 +4,7 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.kafka.broker.Brokers;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.kafka.wire.Apis;
-import io.walnut.node.service.LogCatalog;
+import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.cluster.ForwardedCalls;
 import org.apache.kafka.common.protocol.ApiKeys;

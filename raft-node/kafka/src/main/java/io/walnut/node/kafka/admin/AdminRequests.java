@@ -2,10 +2,10 @@ package io.walnut.node.kafka.admin;
 
 import io.walnut.node.kafka.wire.KafkaErrors;
 import io.walnut.node.kafka.wire.KafkaRequest;
-import io.walnut.node.service.CallContext;
-import io.walnut.node.service.LogCatalog;
-import io.walnut.node.service.ServiceException;
-import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.log.LogCatalog;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashSet;

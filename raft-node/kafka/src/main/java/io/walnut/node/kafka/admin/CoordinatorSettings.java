@@ -2,7 +2,7 @@ package io.walnut.node.kafka.admin;
 
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
-import io.walnut.node.service.TransactionOperations;
+import io.walnut.node.service.producer.TransactionOperations;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

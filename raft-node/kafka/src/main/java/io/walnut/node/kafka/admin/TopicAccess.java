@@ -2,9 +2,9 @@ package io.walnut.node.kafka.admin;
 
 import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.kafka.topic.Topics;
-import io.walnut.node.service.CallContext;
-import io.walnut.node.service.ServiceException;
-import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;

@@ -2,7 +2,7 @@ package io.walnut.node.kafka.admin;
 
 import io.walnut.node.kafka.topic.StoredConfigs;
 import io.walnut.node.kafka.topic.Topic;
-import io.walnut.node.service.LogCatalog;
+import io.walnut.node.service.log.LogCatalog;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.StateVersion;
 import java.util.Map;

@@ -7,7 +7,7 @@ import io.walnut.node.kafka.wire.ConnectionAttachment;
 import io.walnut.node.kafka.wire.KafkaRequest;
 import io.walnut.node.net.MemoryBudget;
 import io.walnut.node.service.NodeService;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicInteger;

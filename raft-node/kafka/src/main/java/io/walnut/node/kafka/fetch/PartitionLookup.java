@@ -1,10 +1,10 @@
 package io.walnut.node.kafka.fetch;
 
 import io.walnut.node.kafka.topic.Topics;
-import io.walnut.node.service.CallContext;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.NodeService;
-import io.walnut.node.service.ServiceException;
-import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.wal.logs.LogInfo;
 import java.util.Optional;
 import org.apache.kafka.common.errors.NotLeaderOrFollowerException;

@@ -1,8 +1,8 @@
 package io.walnut.node.kafka.group;
 
 import io.walnut.node.kafka.topic.Topic;
-import io.walnut.node.service.CallContext;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;

@@ -1,6 +1,6 @@
 package io.walnut.node.kafka.group;
 
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;

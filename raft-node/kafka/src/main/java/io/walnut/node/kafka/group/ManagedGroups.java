@@ -2,12 +2,12 @@ package io.walnut.node.kafka.group;
 
 import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.kafka.topic.Topics;
-import io.walnut.node.service.CallContext;
-import io.walnut.node.service.ConsumerGroup;
-import io.walnut.node.service.KafkaGroups;
-import io.walnut.node.service.LogCatalog;
-import io.walnut.node.service.ServiceException;
-import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.coordinator.ConsumerGroup;
+import io.walnut.node.service.coordinator.KafkaGroups;
+import io.walnut.node.service.log.LogCatalog;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.wal.logs.LogName;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -4,9 +4,9 @@ import static io.walnut.node.kafka.group.GroupAccess.withGroupErrors;
 
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaRequest;
-import io.walnut.node.service.CallContext;
-import io.walnut.node.service.ServiceException;
-import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;

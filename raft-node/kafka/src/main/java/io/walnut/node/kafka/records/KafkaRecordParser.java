@@ -1,6 +1,6 @@
 package io.walnut.node.kafka.records;
 
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.record.Header;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

@@ -2,7 +2,7 @@ package io.walnut.node.kafka.transaction;
 
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaErrors;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.Result.Reason;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.AbstractRequest;

@@ -1,6 +1,6 @@
 package io.walnut.node.kafka.wire;
 
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.StateVersion;
 import java.util.EnumMap;
 import java.util.EnumSet;

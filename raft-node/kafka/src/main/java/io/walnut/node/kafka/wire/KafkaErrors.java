@@ -1,6 +1,6 @@
 package io.walnut.node.kafka.wire;
 
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import org.apache.kafka.common.protocol.Errors;
 
 /** Translates the failures of the service layer into Kafka's error codes. */

@@ -1,7 +1,7 @@
 package io.walnut.node.kafka.wire;
 
 import io.walnut.node.net.MemoryBudget;
-import io.walnut.node.service.CallContext;
+import io.walnut.node.service.call.CallContext;
 import java.util.function.BooleanSupplier;
 import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.RequestContext;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
 import io.walnut.node.kafka.RawRequests;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;

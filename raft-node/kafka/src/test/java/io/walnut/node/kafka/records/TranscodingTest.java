@@ -7,7 +7,7 @@ import com.google.common.collect.Iterables;
 import com.google.common.collect.Streams;
 import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.batch.RecordPage;
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;

@@ -2,7 +2,7 @@ package io.walnut.node.kafka.wire;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.call.ServiceException;
 import org.apache.kafka.common.protocol.Errors;
 import org.junit.jupiter.api.Test;
 

@@ -1,6 +1,0 @@
-package io.walnut.node.service;
-
-import io.walnut.wal.logs.LogInfo;
-
-/** A log, and whether this request created it. */
-public record CreatedLog(LogInfo log, boolean created) {}

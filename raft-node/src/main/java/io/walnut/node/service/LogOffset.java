@@ -1,6 +1,0 @@
-package io.walnut.node.service;
-
-import io.walnut.wal.logs.LogInfo;
-
-/** An offset in a log. */
-public record LogOffset(LogInfo log, long offset) {}

@@ -1,0 +1,29 @@
+package io.walnut.node.service.append;
+
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.CallRunner;
+
+import com.codahale.metrics.Timer;
+import io.walnut.node.metrics.NodeMetrics;
+
+/** Feeds the metrics of appends for the operations that write a command of their own and wait for it. Thread-safe. */
+public record AppendMeter(NodeMetrics metrics) {
+    /** Runs one append of so many bytes, to any number of logs. Measures its time, and counts it if it fails. */
+    public <T> T measure(long bytes, CallRunner.Work<T> append) throws ServiceException {
+        metrics.atomicAppendBytes.add(bytes);
+        try (Timer.Context _ = metrics.append.time()) {
+            return append.run();
+        } catch (ServiceException | RuntimeException e) {
+            metrics.appendErrors.inc();
+            throw e;
+        } finally {
+            metrics.atomicAppendBytes.add(-bytes);
+        }
+    }
+
+    /** Counts records that are acknowledged. */
+    public void appended(long records, long bytes) {
+        metrics.appendedRecords.inc(records);
+        metrics.appendedBytes.inc(bytes);
+    }
+}

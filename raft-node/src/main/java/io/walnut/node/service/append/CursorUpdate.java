@@ -1,0 +1,46 @@
+package io.walnut.node.service.append;
+
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ArgumentChecks;
+
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.command.Command;
+import java.util.OptionalLong;
+
+/**
+ * A request to move a cursor.
+ *
+ * @param expectedOffset where the cursor must be before the move
+ * @param leaseEpoch the epoch of the caller's lease, or {@link Command#NO_EPOCH}
+ * @param deadLetter whether the caller gives up a record with this move, and appends its dead letter in the same call
+ */
+public record CursorUpdate(
+        String log, String cursor, long offset, OptionalLong expectedOffset, long leaseEpoch, boolean deadLetter) {
+        /** The encoded size of a cursor move, without the name of the cursor. */
+    public static final int MOVE_BYTES = 34;
+
+public CursorUpdate(String log, String cursor, long offset, OptionalLong expectedOffset, long leaseEpoch) {
+        this(log, cursor, offset, expectedOffset, leaseEpoch, false);
+    }
+
+    public Command.CursorMove toMove(LogInfo found) throws ServiceException {
+        ArgumentChecks.checkOffset(offset);
+        return toMove(found, offset);
+    }
+
+    public Command.CursorMove toRemoval(LogInfo found) throws ServiceException {
+        return toMove(found, Command.NO_CURSOR);
+    }
+
+    private Command.CursorMove toMove(LogInfo found, long target) throws ServiceException {
+        ArgumentChecks.checkCursorName(cursor);
+        ArgumentChecks.checkOffset(expectedOffset.orElse(0));
+        ArgumentChecks.checkLeaseEpoch(leaseEpoch);
+        return new Command.CursorMove(
+                found.id(), cursor, expectedOffset.orElse(Command.ANY_OFFSET), target, leaseEpoch);
+    }
+
+    public boolean isConditional() {
+        return expectedOffset.isPresent() || leaseEpoch != Command.NO_EPOCH;
+    }
+}

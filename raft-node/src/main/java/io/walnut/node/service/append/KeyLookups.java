@@ -1,0 +1,310 @@
+package io.walnut.node.service.append;
+
+import io.walnut.node.service.call.BoundedWait;
+import io.walnut.node.service.log.LogCatalog;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ArgumentChecks;
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.state.LogLeader;
+
+import io.walnut.node.keys.IdempotencyLog;
+import io.walnut.node.keys.KeyPartitions;
+import io.walnut.node.task.Environment;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.TopicInfo;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.FirstAppend;
+import io.walnut.wal.logs.command.KeyChecks;
+import io.walnut.wal.logs.command.KeyHash;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.machine.Topics;
+import io.walnut.wal.record.BatchView;
+import io.walnut.wal.record.BatchWriter;
+import io.walnut.wal.record.MalformedRecordException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
+
+/** Looks up the keys of batches at the leader, so that applying them needs no disk. See ADR 40. Thread-safe. */
+public final class KeyLookups {
+    private static final int MAX_IDEMPOTENCY_KEY_BYTES = 255;
+    /** A quarter of the writes that the state remembers. */
+    private static final int MAX_FINGERPRINTS = 16_384;
+
+    private static final long CONDITION_MEMORY_NANOS = TimeUnit.MINUTES.toNanos(10);
+    private static final int SLOTS = 1024;
+
+    private final Environment environment;
+    private final LogReplica replica;
+    private final LogLeader leader;
+    private final BoundedWait wait;
+    public final TopicKeys topics;
+    private final int batchBytes;
+    /** Until when the batches of a log get fingerprints, by its id. Logs that share a slot get them needlessly. */
+    private final AtomicLongArray fingerprintUntilNanos;
+
+    KeyLookups(LogReplica replica, LogLeader leader, BoundedWait wait, int batchBytes) {
+        this.environment = replica.environment();
+        this.fingerprintUntilNanos = new AtomicLongArray(
+                LongStream.generate(environment::nanoTime).limit(SLOTS).toArray());
+        this.replica = replica;
+        this.leader = leader;
+        this.wait = wait;
+        this.topics = new TopicKeys(replica);
+        this.batchBytes = batchBytes;
+    }
+
+
+
+
+
+    /** Returns the checks for a batch. Blocks only if it has {@link NewBatch#keys}. */
+    KeyChecks checks(CallContext call, NewBatch batch, ByteBuffer records, LogInfo log, LogPolicy policy)
+            throws ServiceException {
+        NewBatch.Keys keys = batch.keys();
+        NewBatch.TopicPart part = keys.topic();
+        TopicInfo topic = part == null ? null : topicOf(call, batch);
+        if (!batch.hasKeys() && !policy.compactByKey() && topic == null) {
+            return KeyChecks.NONE;
+        }
+        ByteBuffer key = keys.conditionKey();
+        Found found = key == null ? null : find(call, log, topic, key, keys);
+        String id = keys.idempotencyKey();
+        int own = batch.count() - (part == null ? 0 : part.copies());
+        NewBatch.RoutedKey routed = part == null ? null : part.key();
+        return new KeyChecks(
+                policy.compactByKey() ? fingerprints(log, records, batch.count()) : null,
+                found == null ? null : found.condition,
+                id == null ? null : idempotency(call, log.id(), id, contentHash(keys, records, own)),
+                topic == null
+                        ? null
+                        : new KeyChecks.OfTopic(
+                                found == null ? 0 : found.logId,
+                                found != null && found.elsewhere,
+                                id == null || routed == null
+                                        ? null
+                                        : new KeyChecks.TopicKey(
+                                                idempotency(call, scopeOf(topic), id, routed.contentHash()),
+                                                routed.placement(),
+                                                routed.repeat())));
+    }
+
+    /** Tells {@link TopicKeys#isAmbiguous} which refusals have really been given. */
+    void noteOutcome(NewBatch batch, Command.AppendItem item, Result.AppendOutcome outcome) {
+        KeyChecks.OfTopic topic = item.keys().topic();
+        if (topic != null
+                && topic.foundElsewhere()
+                && batch.keys().keyLog() == null
+                && outcome instanceof Result.NotAppended(Result.Rejection why)
+                && why.reason() == Reason.KEY_MISMATCH) {
+            topics.noteRefusal(topic.foundLogId(), why.expected());
+        }
+    }
+
+    /** Returns the topic to which the epoch and the keys of a batch apply, or null if they apply only to its log. */
+    private @Nullable TopicInfo topicOf(CallContext call, NewBatch batch) throws ServiceException {
+        Topics all = replica.topics();
+        TopicInfo topic = all.areStored() && (batch.hasKeys() || batch.writerEpoch() != Command.NO_EPOCH)
+                ? all.of(batch.log()).orElse(null)
+                : null;
+        if (topic == null) {
+            return null;
+        }
+        var series = new LogSeries(topic.name(), topic.id(), topic.partitions());
+        if (batch.keys().conditionKey() != null) {
+            LogCatalog.authorize(call, ServiceOperation.READ, series, 0);
+        }
+        // A writer with rights on single partitions fences only those.
+        boolean fences =
+                topic.state().declared() && batch.writerEpoch() > topic.state().writerEpoch();
+        return !fences
+                        || IntStream.range(0, topic.partitions())
+                                .allMatch(number -> call.may(ServiceOperation.FENCE, topic.partition(number)))
+                ? topic
+                : null;
+    }
+
+    /** Differs from the id of every log. */
+    private static long scopeOf(TopicInfo topic) {
+        return -topic.id();
+    }
+
+    /** A condition with the result of its lookup, as in {@link KeyChecks.OfTopic}. */
+    private record Found(KeyChecks.Condition condition, long logId, boolean elsewhere) {}
+
+    private Found find(CallContext call, LogInfo log, @Nullable TopicInfo topic, ByteBuffer key, NewBatch.Keys keys)
+            throws ServiceException {
+        LogLookup.requireCompacted(replica, log);
+        long expected = keys.keyOffset();
+        if (expected != KeyChecks.ABSENT) {
+            ArgumentChecks.checkOffset(expected);
+        }
+        leader.requireStateVersion(StateVersion.KEY_CHECKS);
+        List<LogInfo> logs = new ArrayList<>(topic == null ? List.of(log) : List.of());
+        if (topic != null) {
+            for (int partition : KeyPartitions.searched(topic, key)) {
+                logs.add(topics.partition(topic, partition));
+            }
+        }
+        long untilNanos = environment.nanoTime() + CONDITION_MEMORY_NANOS;
+        if (topic != null && logs.size() < topic.partitions()) {
+            IntStream.range(0, SLOTS).forEach(slot -> fingerprintUntilNanos.set(slot, untilNanos));
+        }
+        logs.forEach(each -> fingerprintUntilNanos.set(slot(each), untilNanos));
+        // In this order, every write of the key is seen by the state or by one of the two lookups.
+        long writeCount = replica.keys().writeCount();
+        long deadlineNanos = wait.lookupDeadlineNanos(call);
+        if (topic != null
+                && !replica.topics()
+                        .find(topic.name())
+                        .map(now -> now.partitions() == topic.partitions())
+                        .orElse(false)) {
+            writeCount = -1; // a new partition may have the key, so the state must ask for another lookup
+        }
+        for (LogInfo each : logs) {
+            if (replica.mayHaveUnstableRecord(each, key, deadlineNanos)) {
+                throw ServiceException.of(
+                        ServiceException.Code.OVERLOADED,
+                        "an open Kafka transaction in log '" + each.name()
+                                + "' hides the newest record of the key; try again when it has ended");
+            }
+        }
+        List<TopicKeys.Write> writes = topic != null
+                ? topics.writes(topic, key, deadlineNanos)
+                : replica.newestWrite(log, key, deadlineNanos).map(write -> new TopicKeys.Write(0, log, write)).stream()
+                        .toList();
+        TopicKeys.Write newest =
+                writes.stream().findFirst().filter(TopicKeys.Write::live).orElse(null);
+        long found = newest == null ? KeyChecks.ABSENT : newest.offset();
+        boolean elsewhere = newest != null
+                && found == expected
+                && (keys.keyLog() == null
+                        ? topics.isAmbiguous(writes, key)
+                        : !keys.keyLog().equals(newest.log().name()));
+        return new Found(
+                new KeyChecks.Condition(
+                        KeyChecks.fingerprint(key),
+                        elsewhere && topic == null ? Long.MAX_VALUE : expected,
+                        found,
+                        writeCount),
+                newest == null ? 0 : newest.log().id(),
+                elsewhere);
+    }
+
+    /** A batch without fingerprints makes all concurrent conditions on its log repeat their lookups. */
+    private @Nullable ByteBuffer fingerprints(LogInfo log, ByteBuffer records, int count) {
+        if (environment.nanoTime() - fingerprintUntilNanos.get(slot(log)) >= 0
+                || count > MAX_FINGERPRINTS
+                || records.remaining() + count * Integer.BYTES > batchBytes) {
+            return null;
+        }
+        ByteBuffer all = ByteBuffer.allocate(count * Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        try {
+            for (BatchView record = new BatchView().over(records); record.next(); ) {
+                ByteBuffer key = record.key();
+                if (key != null) {
+                    all.putInt(KeyChecks.fingerprint(key));
+                }
+            }
+            return all.flip();
+        } catch (MalformedRecordException e) {
+            return null;
+        }
+    }
+
+    private static int slot(LogInfo log) {
+        return Math.floorMod(log.id(), SLOTS);
+    }
+
+    /** Returns whether a log would take a batch with an idempotency key for a repeat. */
+    public boolean isRepeat(CallContext call, LogInfo log, NewBatch batch) throws ServiceException {
+        long hash = contentHash(batch.keys(), batch.records(), batch.count());
+        return first(call, log.id(), batch)
+                .filter(first -> first.contentHash() == hash)
+                .isPresent();
+    }
+
+    /** Returns the first append with the idempotency key of a batch through the name of a topic, while the key is in use. */
+    public Optional<FirstAppend> first(CallContext call, TopicInfo topic, NewBatch batch) throws ServiceException {
+        return first(call, scopeOf(topic), batch);
+    }
+
+    private Optional<FirstAppend> first(CallContext call, long scope, NewBatch batch) throws ServiceException {
+        String key = Objects.requireNonNull(batch.keys().idempotencyKey());
+        return replica.keys().firstAppend(idempotency(call, scope, key, 0), leader.nowMs());
+    }
+
+    private KeyChecks.Idempotency idempotency(CallContext call, long scope, String key, long contentHash)
+            throws ServiceException {
+        byte[] text = key.getBytes(StandardCharsets.UTF_8);
+        if (text.length == 0 || text.length > MAX_IDEMPOTENCY_KEY_BYTES) {
+            throw ServiceException.invalid("the idempotency key has " + text.length + " bytes; expected 1 to "
+                    + MAX_IDEMPOTENCY_KEY_BYTES + ", such as the id of a request");
+        }
+        leader.requireStateVersion(StateVersion.KEY_CHECKS);
+        KeyHash id = KeyHash.of(ByteBuffer.allocate(Long.BYTES + text.length)
+                .putLong(scope)
+                .put(text)
+                .flip());
+        LogInfo stored = replica.keys().idempotencyLog().orElse(null);
+        if (stored == null) {
+            return new KeyChecks.Idempotency(id, contentHash, 0, null);
+        }
+        FirstAppend earlier = replica.newestRecord(stored, FirstAppend.recordKey(id), wait.lookupDeadlineNanos(call))
+                .map(record -> IdempotencyLog.decode(id, record))
+                .orElse(null);
+        return new KeyChecks.Idempotency(id, contentHash, stored.endOffset(), earlier);
+    }
+
+    /** Hashes the first {@code count} records. Takes the fields rather than the bytes, because clients may encode the same records differently. The result is stored. */
+    public static long contentHash(NewBatch.Keys keys, ByteBuffer records, int count) throws ServiceException {
+        if (keys.anyRecords()) {
+            return 0;
+        }
+        MessageDigest digest = KeyHash.newDigest();
+        try {
+            for (BatchView record = new BatchView().over(records); record.next() && record.ordinal() < count; ) {
+                digest.update(ByteBuffer.allocate(1 + 8 + 8 + 4)
+                        .put((byte) (record.deletes() ? 1 : 0))
+                        .putLong(record.timeMs(BatchWriter.BATCH_TIME))
+                        .putLong(record.timeToLiveMs())
+                        .putInt(record.headerCount())
+                        .flip());
+                addField(digest, record.key());
+                addField(digest, record.value());
+                record.eachHeader((name, value) -> {
+                    addField(digest, StandardCharsets.UTF_8.encode(name));
+                    addField(digest, value);
+                });
+            }
+        } catch (MalformedRecordException e) {
+            throw ServiceException.invalid(
+                    "a batch with an idempotency key must be a plain RecordBatch: " + e.getMessage());
+        }
+        return KeyHash.of(digest).high();
+    }
+
+    private static void addField(MessageDigest digest, @Nullable ByteBuffer bytes) {
+        digest.update(ByteBuffer.allocate(Integer.BYTES).putInt(0, bytes == null ? -1 : bytes.remaining()));
+        if (bytes != null) {
+            digest.update(bytes);
+        }
+    }
+}

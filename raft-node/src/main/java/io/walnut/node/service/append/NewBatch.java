@@ -1,0 +1,183 @@
+package io.walnut.node.service.append;
+
+import io.walnut.node.service.call.ServiceException;
+
+import io.walnut.node.batch.PlainBatch;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.RecordTimes;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.KeyChecks;
+import java.nio.ByteBuffer;
+import java.util.OptionalLong;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A batch that a client wants to append.
+ *
+ * @param records the encoded {@code RecordBatch}. The service keeps the buffer and does not copy it, so it must not change afterwards.
+ *     Pass a buffer with an accessible array, because any other is copied while it is checked
+ * @param count the number of records, according to the client
+ * @param crc32c the checksum of {@code records}, according to the client
+ * @param producer null if retries of the batch need not be recognised
+ * @param expectedOffset the offset that the first record must get
+ * @param writerEpoch {@link Command#NO_EPOCH} for none
+ * @param traceparent the W3C trace context of the client, or empty
+ * @param transcoder set if {@code records} is a batch of Kafka, which contains its own checksum. {@code crc32c} is then ignored,
+ *     and the service may overwrite the batch's base offset
+ */
+public record NewBatch(
+        String log,
+        ByteBuffer records,
+        int count,
+        int crc32c,
+        @Nullable Stamp producer,
+        OptionalLong expectedOffset,
+        long writerEpoch,
+        String traceparent,
+        @Nullable Transcoder transcoder,
+        Keys keys) {
+
+    /** Creates a batch in Walnut's own encoding. */
+    public NewBatch(
+            String log,
+            ByteBuffer records,
+            int count,
+            int crc32c,
+            @Nullable Stamp producer,
+            OptionalLong expectedOffset,
+            long writerEpoch,
+            String traceparent) {
+        this(log, records, count, crc32c, producer, expectedOffset, writerEpoch, traceparent, null, Keys.NONE);
+    }
+
+    /**
+     * The keys that decide whether a batch is appended.
+     *
+     * @param idempotencyKey if the log has seen it within its window, the batch is not appended again
+     * @param conditionKey the newest record of this key must be at {@code keyOffset}
+     * @param keyOffset an offset, or {@link KeyChecks#ABSENT}
+     * @param anyRecords whether a repeat may have other records, as the second delivery of a web hook has another signature
+     * @param keyLog the partition in which {@code keyOffset} was seen, if the caller has named it
+     */
+    public record Keys(
+            @Nullable String idempotencyKey,
+            @Nullable ByteBuffer conditionKey,
+            long keyOffset,
+            boolean anyRecords,
+            @Nullable String keyLog,
+            @Nullable TopicPart topic) {
+        public static final Keys NONE = new Keys(null, null, KeyChecks.ABSENT);
+
+        public Keys(@Nullable String idempotencyKey, @Nullable ByteBuffer conditionKey, long keyOffset) {
+            this(idempotencyKey, conditionKey, keyOffset, false);
+        }
+
+        public Keys(
+                @Nullable String idempotencyKey,
+                @Nullable ByteBuffer conditionKey,
+                long keyOffset,
+                boolean anyRecords) {
+            this(idempotencyKey, conditionKey, keyOffset, anyRecords, null, null);
+        }
+
+        public Keys withKeyLog(@Nullable String log) {
+            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, log, topic);
+        }
+
+        public Keys withTopic(@Nullable TopicPart part) {
+            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, keyLog, part);
+        }
+
+        public Keys withoutCondition() {
+            return new Keys(idempotencyKey, null, KeyChecks.ABSENT, anyRecords, null, topic);
+        }
+    }
+
+    /**
+     * Marks a batch as a part of what was appended through the name of its topic. Its writer epoch and keys then apply to the whole topic.
+     *
+     * @param copies how many of its last records are copies of deletes
+     * @param key what the routing has found out about the idempotency key
+     */
+    public record TopicPart(int copies, @Nullable RoutedKey key) {}
+
+    /** The content hash of all parts together, and the other fields of {@link KeyChecks.TopicKey}. */
+    public record RoutedKey(long contentHash, long placement, boolean repeat) {}
+
+    public NewBatch withKeys(Keys newKeys) {
+        return new NewBatch(
+                log, records, count, crc32c, producer, expectedOffset, writerEpoch, traceparent, transcoder, newKeys);
+    }
+
+    /** Returns a batch without a producer or conditions. */
+    public static NewBatch of(String log, ByteBuffer records, int count, String traceparent) {
+        CRC32C crc = new CRC32C();
+        crc.update(records.duplicate());
+        return new NewBatch(
+                log, records, count, (int) crc.getValue(), null, OptionalLong.empty(), Command.NO_EPOCH, traceparent);
+    }
+
+    public NewBatch withConditions(OptionalLong offset, long epoch) {
+        return new NewBatch(log, records, count, crc32c, producer, offset, epoch, traceparent, transcoder, keys);
+    }
+
+    public boolean hasKeys() {
+        return keys.idempotencyKey != null || keys.conditionKey != null;
+    }
+
+    /** Opens a Kafka batch. It runs after the checks of permissions and quotas, so that a batch that waits is still compressed. */
+    public interface Transcoder {
+        KafkaRecords open(LogPolicy policy, int maxBytes) throws ServiceException;
+    }
+
+    /** The records of a Kafka batch. Both methods verify the batch. */
+    public interface KafkaRecords {
+        /** Returns null if the batch should not be stored as it was sent. */
+        @Nullable
+        Summary inspect() throws ServiceException;
+
+        PlainBatch transcode() throws ServiceException;
+    }
+
+    /**
+     * What is needed to append a Kafka batch without translating it.
+     *
+     * @param crc32c the checksum in the batch
+     * @param largestRecordBytes the highest size of a record's key, value and headers together
+     * @param plainBytes an upper bound for the length of the translation
+     */
+    public record Summary(int crc32c, boolean compressed, RecordTimes times, int largestRecordBytes, long plainBytes) {}
+
+    /**
+     * Identifies a batch among those of its producer.
+     *
+     * @param beganAt the end of the log before the producer's first append, if the client knows it
+     * @param transactional whether the batch belongs to the open transaction of its producer
+     * @param anySequence see {@link Command#ANY_SEQUENCE}
+     */
+    public record Stamp(
+            long producerId,
+            int epoch,
+            long sequence,
+            OptionalLong beganAt,
+            boolean transactional,
+            boolean anySequence) {
+        public Stamp(long producerId, int epoch, long sequence, OptionalLong beganAt, boolean transactional) {
+            this(producerId, epoch, sequence, beganAt, transactional, false);
+        }
+
+        public Stamp(long producerId, int epoch, long sequence, OptionalLong beganAt) {
+            this(producerId, epoch, sequence, beganAt, false);
+        }
+    }
+
+    /** Such a batch gets an entry of its own, because records of one entry have no order among partitions. */
+    boolean hasConditionOnTopic() {
+        return keys.conditionKey != null && keys.topic != null;
+    }
+
+    int sizeBytes() {
+        return records.remaining();
+    }
+}

@@ -1,0 +1,131 @@
+package io.walnut.node.service.append;
+
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.log.LogLookup;
+
+import com.google.common.cache.CacheBuilder;
+import io.walnut.node.keys.KeyPartitions;
+import io.walnut.node.read.PageReader;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.TopicInfo;
+import io.walnut.wal.logs.command.LogSeries;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/** Finds the records of a key in the partitions of a topic, or in a single log. Thread-safe. */
+public final class TopicKeys {
+    private static final int MAX_QUESTIONED = 10_000;
+
+    private final LogReplica replica;
+
+    /** The records for which an ambiguous condition has been refused. */
+    private final Set<List<Long>> questioned = Collections.newSetFromMap(CacheBuilder.newBuilder()
+            .maximumSize(MAX_QUESTIONED)
+            .<List<Long>, Boolean>build()
+            .asMap());
+
+    /** The newest record of a key in one log. */
+    public record Write(int partition, LogInfo log, LogReplica.KeyWrite write) {
+        public long offset() {
+            return write.record().baseOffset();
+        }
+
+        public boolean live() {
+            return write.live();
+        }
+    }
+
+    TopicKeys(LogReplica replica) {
+        this.replica = replica;
+    }
+
+    /** Returns the topic that a series stood for when it was looked up. It may have grown since. */
+    public TopicInfo topic(LogSeries series) throws ServiceException {
+        return replica.topics()
+                .find(series.name())
+                .filter(topic -> topic.id() == series.firstLogId())
+                .orElseThrow(() -> ServiceException.deleted(series.name()));
+    }
+
+    public LogInfo partition(TopicInfo topic, int number) throws ServiceException {
+        return replica.find(topic.partition(number)).orElseThrow(() -> ServiceException.deleted(topic.name()));
+    }
+
+    /** Returns the newest record of a key in each partition that has one, the newest of all first. */
+    public List<Write> writes(TopicInfo topic, ByteBuffer key, long deadlineNanos) throws ServiceException {
+        while (true) {
+            List<Write> writes = new ArrayList<>();
+            for (int partition : KeyPartitions.searched(topic, key)) {
+                write(topic, partition, key, deadlineNanos).ifPresent(writes::add);
+            }
+            writes.sort(Comparator.comparing((Write each) -> each.write.order()).reversed());
+            if (writes.isEmpty() && topic.partitions() > KeyPartitions.MAX_SEARCHED) {
+                throw ServiceException.refused("the key is not in '"
+                        + topic.partition(KeyPartitions.home(key, topic.partitions()))
+                        + "', where Kafka's Java producer puts it, and topic '" + topic.name() + "' has more than "
+                        + KeyPartitions.MAX_SEARCHED
+                        + " partitions, too many to search; name the partition of the key");
+            }
+            if (writes.isEmpty() || !writes.getFirst().live() || topic.partitions() == 1) {
+                return writes;
+            }
+            // A compaction removes a delete once the value that it hides is gone, which may have happened during the
+            // search.
+            Optional<Write> again = write(topic, writes.getFirst().partition, key, deadlineNanos);
+            if (again.isPresent()) {
+                writes.set(0, again.get());
+                return writes;
+            }
+        }
+    }
+
+    public Optional<Write> write(TopicInfo topic, int partition, ByteBuffer key, long deadlineNanos) throws ServiceException {
+        if (replica.environment().nanoTime() - deadlineNanos > 0 && topic.partitions() > 1) {
+            throw ServiceException.unavailable("the search for keys in the " + topic.partitions() + " partitions of '"
+                    + topic.name() + "' takes too long; try again, with fewer deletes at once if there are any");
+        }
+        LogInfo log = partition(topic, partition);
+        LogLookup.requireCompacted(replica, log);
+        return replica.newestWrite(log, key, deadlineNanos).map(write -> new Write(partition, log, write));
+    }
+
+    /**
+     * Returns whether to refuse a condition that names the right offset, but no partition. The key may have had that offset in another
+     * partition too, and the caller may have seen it there. A caller that is refused gets the key again, so the condition is
+     * accepted after {@link #noteRefusal}.
+     *
+     * @param writes from {@link #writes}
+     */
+    public boolean isAmbiguous(List<Write> writes, ByteBuffer key) throws ServiceException {
+        Write newest = writes.getFirst();
+        for (Write older : writes.subList(1, writes.size())) {
+            if (older.offset() >= newest.offset() && mayHaveHad(older.log, newest.offset(), key)) {
+                return !questioned.contains(List.of(newest.log.id(), newest.offset()));
+            }
+        }
+        return false;
+    }
+
+    public void noteRefusal(long logId, long offset) {
+        questioned.add(List.of(logId, offset));
+    }
+
+    private boolean mayHaveHad(LogInfo log, long offset, ByteBuffer key) throws ServiceException {
+        if (offset < log.startOffset() || replica.compaction(log.id()).removed().skip(offset) != offset) {
+            return true;
+        }
+        List<Runnable> borrowed = new ArrayList<>();
+        try {
+            var query = new PageReader.Query(offset, offset + 1, 1, 0, record -> key.equals(record.key()));
+            return replica.read(log, query, borrowed::add).runs().stream().anyMatch(run -> run.baseOffset() == offset);
+        } finally {
+            borrowed.forEach(Runnable::run);
+        }
+    }
+}

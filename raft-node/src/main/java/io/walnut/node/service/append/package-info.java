@@ -1,0 +1,5 @@
+/** Checks batches and their keys, and appends them. */
+@NullMarked
+package io.walnut.node.service.append;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,363 @@
+package io.walnut.node.service.log;
+
+import io.walnut.node.service.call.ServiceInternal;
+import io.walnut.node.service.call.BoundedWait;
+import io.walnut.node.service.call.Quotas;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.coordinator.ConsumerGroup;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.call.CallRunner;
+
+import io.walnut.node.security.Scope;
+import io.walnut.wal.logs.LogAttributes;
+import io.walnut.wal.logs.LogDetails;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.QueueSettings;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.command.QueueRequest;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+
+/**
+ * Operations for protocols whose requests are about many logs at once. A request calls {@link #admit} once; no other method counts
+ * towards a quota. A change needs its permission on every log of the {@link LogSeries}, and is one line in the audit log.
+ *
+ * <p>The lookups return what this node has applied. They read no file and check no permission, so the protocol must call {@link
+ * CallContext#authorize} before it reveals a result. Thread-safe.
+ */
+public final class LogCatalog {
+    private static final int PAGE = 1_000;
+    private static final int CONCURRENT_TRIMS = 64;
+
+    private final LogReplica replica;
+    private final LogLeader leader;
+    private final BoundedWait wait;
+    private final Quotas quotas;
+    private final PartitionGuard guard;
+    private final TopicNames names;
+
+    /** Kafka's settings and those for web hooks share the attributes of a log, so a change of either holds a lock until it is applied. */
+    private final List<ReentrantLock> attributeLocks =
+            Stream.generate(ReentrantLock::new).limit(256).toList();
+
+    public LogCatalog(
+            LogReplica replica,
+            LogLeader leader,
+            BoundedWait wait,
+            Quotas quotas,
+            PartitionGuard guard,
+            TopicNames names) {
+        this.names = names;
+        this.replica = replica;
+        this.leader = leader;
+        this.wait = wait;
+        this.quotas = quotas;
+        this.guard = guard;
+    }
+
+    /** Counts one request towards the caller's quota. May block briefly. */
+    public void admit(CallContext call) throws ServiceException {
+        quotas.admit(call, List.of());
+    }
+
+    /** Returns when this node has applied everything that any node had acknowledged before the call. */
+    public void barrier(CallContext call) throws ServiceException {
+        wait.forBarrier(call, replica.readBarrier());
+    }
+
+    /** Like {@link #barrier}, but returns false if it fails or takes longer than {@code timeout}. */
+    public boolean tryBarrier(CallContext call, Duration timeout) {
+        try {
+            new BoundedWait(timeout, replica.environment()).forBarrier(call, replica.readBarrier());
+            return true;
+        } catch (ServiceException e) {
+            return false;
+        }
+    }
+
+    public Optional<LogInfo> find(String name) {
+        return replica.find(name);
+    }
+
+    public Optional<LogInfo> find(long logId) {
+        return replica.find(logId);
+    }
+
+    public TopicNames names() {
+        return names;
+    }
+
+    /** Returns the logs of a scope, lazily and sorted by name. */
+    public Stream<LogInfo> list(Scope scope) {
+        if (!scope.isPrefix()) {
+            return find(scope.name()).stream();
+        }
+        return Stream.iterate(
+                        replica.list(scope.name(), "", PAGE),
+                        page -> !page.isEmpty(),
+                        page -> replica.list(scope.name(), page.getLast().name(), PAGE))
+                .flatMap(List::stream);
+    }
+
+    /** Returns the settings of a log or a topic, in time linear in the number of partitions. */
+    public SettingValues.OfTopic settings(LogSeries series) {
+        return SettingValues.of(replica, series);
+    }
+
+    /** Returns when the state has a version with series. A new cluster may not have chosen its version yet. */
+    public void requireSeries() throws ServiceException {
+        leader.requireStateVersion(StateVersion.SERIES);
+    }
+
+    /** Throws unless the state has a version that only a finalized upgrade, or a new cluster, switches to. */
+    public void requireStateVersion(int version) throws ServiceException {
+        leader.requireStateVersion(version);
+    }
+
+    public int stateVersion() {
+        return replica.stateVersion();
+    }
+
+    /** Returns the writer epoch of a log; 0 if it has none or is gone. */
+    public long writerEpoch(long logId) {
+        return replica.logs().writerEpoch(logId);
+    }
+
+    /** Returns what protocols have stored with a log, or with the topic whose partition 0 it is. */
+    public LogAttributes attributes(long logId) {
+        return replica.logs().attributes(logId);
+    }
+
+    /** Returns the size of a log's batches, or empty if there is no such log. Unlike the other lookups, it may read index files. */
+    public Optional<Long> sizeBytes(String name) throws ServiceException {
+        return LogLookup.fromIndex(name, () -> Optional.of(replica.details(name)))
+                .map(LogDetails::bytes);
+    }
+
+    /** Throws unless the caller may perform an operation on each log of a series, from the number {@code from} on. */
+    public static void authorize(CallContext call, ServiceOperation operation, LogSeries series, int from)
+            throws ServiceException {
+        if (series.count() == 0) {
+            call.authorize(operation, series.name());
+        }
+        for (int number = from; number < series.count(); number++) {
+            call.authorize(operation, series.name() + "/" + number);
+        }
+    }
+
+    /** Creates {@code count} numbered logs, and returns the first. Only that one gets the attributes. */
+    public LogInfo create(
+            CallContext call, String name, int count, Map<Setting, Long> settings, LogAttributes attributes)
+            throws ServiceException {
+        return change(call, ServiceOperation.CREATE, new LogSeries(name, Command.ANY_LOG, count), 0, () -> {
+            leader.checkConfigured(settings);
+            guard.checkNewPartitions(name, 0, count);
+            return guard.createSeries(
+                    name,
+                    () -> add(new Command.CreateSeries(leader.nowMs(), name, count, settings, encode(attributes))));
+        });
+    }
+
+    /** Adds partitions. */
+    public void grow(CallContext call, LogSeries series, int newCount) throws ServiceException {
+        LogInfo _ = change(
+                call,
+                ServiceOperation.CREATE,
+                new LogSeries(series.name(), series.firstLogId(), newCount),
+                series.count(),
+                () -> {
+                    guard.checkNewPartitions(series.name(), series.count(), newCount);
+                    return add(new Command.GrowSeries(leader.nowMs(), series, newCount));
+                });
+        try {
+            if (!replica.topics().areStored()) {
+                extendQueues(call, series, newCount);
+            }
+        } catch (ServiceException e) {
+            // The topic has grown. The next take extends its queue.
+        }
+    }
+
+    /** Lets the jobs of new partitions count from the start, in a state that does not store topics. Kafka's share groups decide themselves where they begin. */
+    private void extendQueues(CallContext call, LogSeries old, int newCount) throws ServiceException {
+        for (String cursor : replica.cursors(old.logName(0)).keySet()) {
+            Optional<QueueSettings> settings = replica.queues().settings(old.firstLogId(), cursor);
+            if (settings.isPresent()
+                    && !cursor.startsWith(ConsumerGroup.SHARE_PREFIX)
+                    && newCount <= TopicPosition.MAX_PARTITIONS) {
+                List<CompletableFuture<?>> applied = new ArrayList<>();
+                for (int number = old.count(); number < newCount; number++) {
+                    Optional<LogInfo> log = replica.find(old.logName(number));
+                    if (log.isPresent()) {
+                        applied.add(leader.useQueue(
+                                new QueueRequest.Configure(log.get().id(), cursor, settings.get(), 0)));
+                    }
+                }
+                wait.forChange(call, CompletableFuture.allOf(applied.toArray(CompletableFuture<?>[]::new)));
+            }
+        }
+    }
+
+    /** Changes the given settings of all logs, and replaces Kafka's settings. */
+    public void configure(CallContext call, LogSeries series, Map<Setting, Long> changes, LogAttributes.Kafka kafka)
+            throws ServiceException {
+        configure(call, series, changes, before -> before.withKafka(kafka));
+    }
+
+    @ServiceInternal
+    public void configure(
+            CallContext call, LogSeries series, Map<Setting, Long> changes, UnaryOperator<LogAttributes> attributes)
+            throws ServiceException {
+        ReentrantLock lock = attributeLocks.get(Math.floorMod(series.firstLogId(), attributeLocks.size()));
+        lock.lock(); // each holder waits for Raft only until append.timeout
+        try {
+            LogInfo _ = change(call, ServiceOperation.ALTER, series, 0, () -> {
+                leader.checkConfigured(changes);
+                LogAttributes before = replica.logs().attributes(series.firstLogId());
+                LogAttributes after = attributes.apply(before);
+                String text = encode(after);
+                Map<Setting, Long> all = prepareWebHook(series, WebHook.in(before), WebHook.in(after), changes);
+                return leader.change(new Command.ConfigureSeries(series, all, text));
+            });
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Requires the version of the state that new settings for web hooks need, and returns the changes with the window that they need. */
+    private Map<Setting, Long> prepareWebHook(
+            LogSeries series, WebHook before, WebHook after, Map<Setting, Long> changes) throws ServiceException {
+        if (!after.equals(before)) {
+            leader.requireStateVersion(after.stateVersion());
+        }
+        Map<Setting, Long> all = new HashMap<>(changes);
+        if (before.get(WebHook.Field.IDEMPOTENCY_KEY).isEmpty()
+                && !after.get(WebHook.Field.IDEMPOTENCY_KEY).isEmpty()
+                && replica.logs().policy(series.firstLogId()).idempotencyWindowMs() == 0) {
+            all.putIfAbsent(Setting.IDEMPOTENCY_WINDOW_MS, WebHook.IDEMPOTENCY_WINDOW.toMillis());
+        }
+        return all;
+    }
+
+    private static String encode(LogAttributes attributes) throws ServiceException {
+        String text = attributes.encode();
+        if (text.length() > LogSeries.MAX_ATTRIBUTE_BYTES) {
+            throw ServiceException.invalid("Kafka's settings and those for web hooks take " + text.length()
+                    + " bytes; expected at most " + LogSeries.MAX_ATTRIBUTE_BYTES + ", so remove some");
+        }
+        return text;
+    }
+
+    /** An older state keeps the answer in the attributes, where the switch finds it. */
+    @ServiceInternal
+    public void declare(CallContext call, LogSeries series, boolean isTopic) throws ServiceException {
+        if (!replica.topics().areStored()) {
+            leader.requireStateVersion(StateVersion.TOPIC_DECLARATIONS);
+            configure(call, series, Map.of(), before -> before.withDeclared(isTopic));
+        }
+        if (replica.topics().areStored()) { // the switch may have come first
+            LogInfo _ = change(
+                    call,
+                    ServiceOperation.ALTER,
+                    series,
+                    0,
+                    () -> leader.change(new Command.DeclareTopic(series, isTopic)));
+        }
+    }
+
+    @ServiceInternal
+    public void fence(CallContext call, LogSeries series, long epoch) throws ServiceException {
+        LogInfo _ = change(call, ServiceOperation.FENCE, series, 0, () -> {
+            leader.requireStateVersion(StateVersion.STORED_TOPICS);
+            return leader.change(new Command.FenceTopic(series, epoch));
+        });
+    }
+
+    public void delete(CallContext call, LogSeries series) throws ServiceException {
+        LogInfo _ =
+                change(call, ServiceOperation.DELETE, series, 0, () -> leader.change(new Command.DeleteSeries(series)));
+    }
+
+    /** Removes the records of one log below an offset. */
+    public LogInfo trim(CallContext call, LogInfo log, long beforeOffset) throws ServiceException {
+        call.authorize(ServiceOperation.TRIM, log.name());
+        return audited(
+                call,
+                ServiceOperation.TRIM,
+                log.name(),
+                () -> leader.change(new Command.Trim(log.name(), log.id(), beforeOffset)));
+    }
+
+    /** Removes the records of each log of a series below its offset. If this fails, some of the logs may have been trimmed. */
+    @ServiceInternal
+    public void trim(CallContext call, LogSeries series, List<LogOffset> offsets) throws ServiceException {
+        LogInfo _ = change(call, ServiceOperation.TRIM, series, 0, () -> {
+            List<LogOffset> due = offsets.stream()
+                    .filter(each -> each.offset() > each.log().startOffset())
+                    .toList();
+            for (int done = 0; done < due.size(); done += CONCURRENT_TRIMS) {
+                var trims = due.subList(done, Math.min(due.size(), done + CONCURRENT_TRIMS)).stream()
+                        .map(each -> leader.change(
+                                new Command.Trim(each.log().name(), each.log().id(), each.offset())))
+                        .toArray(CompletableFuture<?>[]::new);
+                try {
+                    wait.forChange(call, CompletableFuture.allOf(trims));
+                } catch (ServiceException e) {
+                    throw due.size() > 1 ? e.afterPartialChange() : e;
+                }
+            }
+            return CompletableFuture.completedFuture(offsets.getFirst().log());
+        });
+    }
+
+    private CompletableFuture<LogInfo> add(Command command) throws ServiceException {
+        return leader.apply(command).thenApply(result -> ((Result.Done) result).log());
+    }
+
+    private LogInfo change(
+            CallContext call,
+            ServiceOperation operation,
+            LogSeries series,
+            int from,
+            CallRunner.Work<CompletableFuture<LogInfo>> submit)
+            throws ServiceException {
+        authorize(call, operation, series, from);
+        return audited(call, operation, series.count() == 0 ? series.name() : series.name() + "/*", () -> {
+            requireSeries();
+            return submit.run();
+        });
+    }
+
+    private LogInfo audited(
+            CallContext call,
+            ServiceOperation operation,
+            String logs,
+            CallRunner.Work<CompletableFuture<LogInfo>> submit)
+            throws ServiceException {
+        LogInfo first;
+        try {
+            leader.requireLeader();
+            first = wait.forChange(call, submit.run());
+        } catch (ServiceException e) {
+            call.audit(operation, logs, e.code());
+            throw e;
+        }
+        call.audit(operation, logs, null);
+        return first;
+    }
+}

@@ -1,0 +1,167 @@
+package io.walnut.node.service.log;
+
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.CallRunner;
+import io.walnut.node.service.state.LogReplica;
+
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.Permission;
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.command.LogSeries;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** Refuses changes of single logs that would hide records from the readers of a topic. Used at the leader. Thread-safe. */
+public final class PartitionGuard {
+    private static final String FIRST = "/0";
+
+    private final LogReplica replica;
+    private final TopicNames names;
+
+    /** How many commands in flight create each name. Guarded by this. */
+    private final Map<String, Integer> creating = new HashMap<>();
+
+    public PartitionGuard(LogReplica replica, TopicNames names) {
+        this.replica = replica;
+        this.names = names;
+    }
+
+    /** Submits the creation of a log, unless it would leave a hole in a topic, or both a log {@code x} and a log {@code x/0}. */
+    <T> CompletableFuture<T> createLog(Caller caller, String name, CallRunner.Work<CompletableFuture<T>> submit)
+            throws ServiceException {
+        int number = LogName.partitionNumber(name);
+        if (number >= 0 && replica.find(name).isEmpty()) {
+            String parent = LogName.parent(name);
+            checkNoHole(parent, number);
+            checkHidesNoTopic(name);
+            if (replica.find(parent).isEmpty()) {
+                checkNoGain(caller, "creating '" + name + "'", parent, number + 1);
+            }
+        }
+        String topic = name.endsWith(FIRST) ? name.substring(0, name.length() - FIRST.length()) : name;
+        // Hierarchies such as account/7 and account/7/0 are no topics.
+        boolean harmless =
+                LogName.partitionNumber(topic) >= 0 || replica.find(name).isPresent();
+        String rival = topic.equals(name) ? name + FIRST : topic;
+        return create(name, harmless ? null : rival, submit);
+    }
+
+    /** Only a declared topic is sure to be one. Logs that merely have numbers may have any. */
+    private void checkNoHole(String topic, int number) throws ServiceException {
+        if (isDeclared(topic) && number > names.count(topic)) {
+            throw ServiceException.refused("'" + topic + "/" + number + "' would leave a hole in the topic '" + topic
+                    + "', whose next partition is " + names.count(topic) + "; add partitions with 'walnut log grow'");
+        }
+    }
+
+    /** Throws if one of the partitions {@code from} to {@code to - 1} would have the name of a topic. */
+    void checkNewPartitions(String topic, int from, int to) throws ServiceException {
+        for (int number = from; number < to; number++) {
+            checkHidesNoTopic(topic + "/" + number);
+        }
+    }
+
+    private void checkHidesNoTopic(String log) throws ServiceException {
+        if (isDeclared(log) && replica.find(log).isEmpty()) {
+            throw isTopicRefusal(log);
+        }
+    }
+
+    private static ServiceException isTopicRefusal(String name) {
+        return ServiceException.refused(
+                "'" + name
+                        + "' is a topic, whose readers would not see a log of that name; use the topic, or choose another name");
+    }
+
+    /** Throws if the caller would gain a permission on the numbered logs from {@code from} on, once they are partitions. */
+    private void checkNoGain(Caller caller, String change, String topic, int from) throws ServiceException {
+        for (int number = from; replica.find(topic + "/" + number).isPresent(); number++) {
+            String log = topic + "/" + number;
+            Optional<Permission> gained = caller.gainedAsPartition(topic, log);
+            if (gained.isPresent()) {
+                throw ServiceException.refused(change + " would make partitions of the numbered logs below '" + topic
+                        + "', and give the caller the permission '" + gained.get() + "' on '" + log
+                        + "'; ask an admin to do it");
+            }
+        }
+    }
+
+    /** Submits the creation of a series. The state itself refuses that if a log has its name. */
+    <T> CompletableFuture<T> createSeries(String name, CallRunner.Work<CompletableFuture<T>> submit)
+            throws ServiceException {
+        return create(name + FIRST, null, submit);
+    }
+
+    private <T> CompletableFuture<T> create(
+            String name, @Nullable String rival, CallRunner.Work<CompletableFuture<T>> submit) throws ServiceException {
+        reserve(name, rival);
+        try {
+            return submit.run().whenComplete((_, _) -> release(name));
+        } catch (ServiceException | RuntimeException e) {
+            release(name);
+            throw e;
+        }
+    }
+
+    private synchronized void reserve(String name, @Nullable String rival) throws ServiceException {
+        if (rival != null) {
+            if (replica.find(rival).isPresent()) {
+                throw rival.startsWith(name)
+                        ? isTopicRefusal(name)
+                        : ServiceException.refused(
+                                "'" + name + "' would be the first partition of a topic, and hide the log '" + rival
+                                        + "' from workers and Kafka's clients; choose another name");
+            }
+            if (creating.containsKey(rival)) {
+                throw ServiceException.unavailable(
+                        "log '" + rival + "' is being created, which would rule out '" + name + "'; try again");
+            }
+        }
+        creating.merge(name, 1, Integer::sum);
+    }
+
+    private synchronized void release(String name) {
+        creating.computeIfPresent(name, (_, count) -> count == 1 ? null : count - 1);
+    }
+
+    /**
+     * Throws if a log is one of several partitions of a topic. Logs that merely have numbers pass, as do those behind a missing number.
+     *
+     * @param force allows it for the last partition, which leaves no hole
+     */
+    void checkDeletion(Caller caller, String name, boolean force) throws ServiceException {
+        checkNoGain(caller, "deleting '" + name + "'", name, 0);
+        int number = LogName.partitionNumber(name);
+        if (number < 0 || !isDeclared(LogName.parent(name))) {
+            return;
+        }
+        String topic = LogName.parent(name);
+        int last = names.count(topic) - 1;
+        if (number < last || (number == last && last > 0 && !force)) {
+            throw ServiceException.refused("log '" + name + "' is a partition of '" + topic
+                    + "', whose clients would then miss records; trim it instead, or delete the whole topic with 'walnut log rm "
+                    + topic + " --partitions'. Only the last partition can be deleted on its own, with --force");
+        }
+    }
+
+    /** Throws if a series may be unrelated logs that merely have numbers, such as {@code account/0} and {@code account/1}. */
+    public void checkDeletion(LogSeries series) throws ServiceException {
+        if (series.count() > 0 && !isDeclared(series.name())) {
+            throw ServiceException.refused(
+                    "the logs '" + series.logName(0) + "' to '" + series.logName(series.count() - 1)
+                            + "' may not have been created as a topic; to delete all of them, run 'walnut log rm "
+                            + series.name()
+                            + " --partitions'");
+        }
+    }
+
+    private boolean isDeclared(String topic) {
+        return replica.topics()
+                .find(topic)
+                .filter(found -> found.state().declared())
+                .isPresent();
+    }
+}

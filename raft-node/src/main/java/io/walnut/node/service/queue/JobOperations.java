@@ -1,0 +1,345 @@
+package io.walnut.node.service.queue;
+
+import io.walnut.node.service.call.BoundedWait;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.append.AppendOperations;
+import io.walnut.node.service.call.Quotas;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ArgumentChecks;
+import io.walnut.node.service.state.AppendReceipt;
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.coordinator.ShareQueues;
+import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.state.TailWaiters;
+
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.task.Environment;
+import io.walnut.wal.logs.JobRange;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.command.QueueRequest;
+import io.walnut.wal.logs.command.Settlement;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+
+/** Takes jobs from queues, and settles them. Only the leader does either, but any node can wait for jobs. Thread-safe; the methods block. */
+public final class JobOperations {
+    public static final int MAX_JOBS = 1_000;
+    public static final Duration MAX_WAIT = Duration.ofMinutes(1);
+
+    /** The records of a take stop at this size, unless the first one is larger. */
+    public static final int MAX_BYTES = 1 << 20;
+
+    /** Jobs that cannot be read step aside for this long. */
+    private static final long UNREADABLE_DELAY_MS = 1_000;
+
+    private static final long LONGEST_PAUSE_MS = 128;
+
+    private final LogReplica replica;
+    private final LogLeader leader;
+    private final LogLookup lookup;
+    private final ShareQueues shares;
+    private final BoundedWait wait;
+    private final Quotas quotas;
+    private final QueueOperations queues;
+    private final AppendOperations appends;
+    private final JobWaiters waiters;
+    private final NodeMetrics metrics;
+    private final Environment environment;
+
+    /**
+     * What a consumer asks for.
+     *
+     * @param lockMs {@link Settlement#DEFAULT_DURATION} for that of the queue
+     * @param requestId unless it is 0, a repeat gets the same jobs while they are locked
+     */
+    public record Demand(int count, long maxBytes, long lockMs, long requestId) {}
+
+    /** What a consumer says about one job. {@code durationMs} and {@code error} are as in {@link Settlement}; a long error is shortened. */
+    public record Answer(String receipt, Settlement.Outcome outcome, long durationMs, String error) {}
+
+    /** One take, at this node or at the leader. */
+    public interface Attempt<T> {
+        Optional<T> run() throws ServiceException;
+    }
+
+    public JobOperations(
+            LogReplica replica,
+            LogLeader leader,
+            LogLookup lookup,
+            ShareQueues shares,
+            BoundedWait wait,
+            Quotas quotas,
+            QueueOperations queues,
+            AppendOperations appends,
+            TailWaiters tails,
+            NodeMetrics metrics) {
+        this.replica = replica;
+        this.leader = leader;
+        this.lookup = lookup;
+        this.shares = shares;
+        this.wait = wait;
+        this.quotas = quotas;
+        this.queues = queues;
+        this.appends = appends;
+        this.waiters = new JobWaiters(replica, tails);
+        this.metrics = metrics;
+        this.environment = replica.environment();
+    }
+
+    /** Takes jobs from a log, or from one partition of a topic. Waits up to {@code timeout} for the first one. */
+    public Optional<Delivery> take(
+            CallContext call, String name, String queue, Demand demand, Duration timeout, BooleanSupplier cancelled)
+            throws ServiceException {
+        return poll(call, name, queue, demand.count, timeout, cancelled, () -> take(call, name, queue, demand));
+    }
+
+    /** Like the other form, but does not wait. Writes nothing if there is no job. */
+    public Optional<Delivery> take(CallContext call, String name, String queue, Demand demand) throws ServiceException {
+        call.authorize(ServiceOperation.MOVE_CURSOR, name);
+        if (demand.count < 1 || demand.count > MAX_JOBS) {
+            throw ServiceException.invalid("cannot take " + Integer.toUnsignedString(demand.count)
+                    + " jobs at once; expected 1 to " + MAX_JOBS);
+        }
+        if (demand.lockMs != Settlement.DEFAULT_DURATION) {
+            ArgumentChecks.checkDuration("lock", demand.lockMs, 1);
+        }
+        quotas.admit(call, List.of());
+        List<LogInfo> logs = new ArrayList<>(queues.open(call, name, queue));
+        Collections.rotate(logs, environment.random().nextInt(logs.size()));
+        logs.sort(Comparator.comparing(log -> !replica.queues().hasRequest(log.id(), queue, demand.requestId)));
+        for (LogInfo log : logs) {
+            Optional<Delivery> delivery = take(call, log, queue, demand);
+            if (delivery.isPresent()) {
+                return delivery;
+            }
+        }
+        return Optional.empty();
+    }
+
+    /** Takes jobs from one log, without waiting. Does not count as a request. */
+    public Optional<Delivery> take(CallContext call, LogInfo log, String queue, Demand demand) throws ServiceException {
+        call.authorize(ServiceOperation.READ, log.name());
+        call.authorize(ServiceOperation.MOVE_CURSOR, log.name());
+        leader.requireLeader();
+        JobWaiters.Offer offer = waiters.offer(log, queue, leader.nowMs(), 1)
+                .orElseThrow(() -> QueueOperations.notFound(log.name(), queue));
+        if (offer.jobs() == 0 && !replica.queues().hasRequest(log.id(), queue, demand.requestId)) {
+            return Optional.empty();
+        }
+        if (!quotas.awaitRead(call)) {
+            throw quotas.refuseRead();
+        }
+        long lockMs =
+                demand.lockMs == Settlement.DEFAULT_DURATION ? offer.settings().lockMs() : demand.lockMs;
+        List<JobRange> taken = wait.forChange(
+                call,
+                leader.useQueue(new QueueRequest.Take(
+                        log.id(),
+                        queue,
+                        demand.requestId,
+                        environment.random().nextLong(),
+                        offer.settings().maxAttempts() == 1 ? 1 : demand.count, // a last attempt is made alone
+                        lockMs,
+                        offer.belowOffset())));
+        var reader = new JobReader(replica, log, demand.maxBytes);
+        List<JobRange> read = read(log, queue, taken, reader);
+        var delivery =
+                new Delivery(log, read, reader.runs(), lockMs, offer.settings().maxAttempts());
+        quotas.chargeRead(call, delivery.bytes(), false);
+        metrics.readBytes.inc(delivery.bytes());
+        metrics.readRecords.inc(
+                delivery.runs().stream().mapToLong(RecordPage.Run::count).sum());
+        return delivery.runs().isEmpty() ? Optional.empty() : Optional.of(delivery);
+    }
+
+    /** Returns the jobs that were read. Those that cannot be read or do not fit get their attempt back. */
+    private List<JobRange> read(LogInfo log, String queue, List<JobRange> taken, JobReader reader)
+            throws ServiceException {
+        ServiceException failure = null;
+        try {
+            reader.read(taken);
+        } catch (ServiceException e) {
+            failure = e.code() == ServiceException.Code.OFFSET_TRIMMED ? null : e;
+        }
+        long end = reader.nextOffset();
+        long delayMs = failure == null ? 0 : UNREADABLE_DELAY_MS;
+        List<Settlement> unread = taken.stream()
+                .filter(range -> range.to() > end)
+                .map(range -> Settlement.of(
+                        log.id(),
+                        queue,
+                        range.between(Math.max(end, range.from()), range.to()),
+                        Settlement.Outcome.UNDO,
+                        delayMs))
+                .toList();
+        if (!unread.isEmpty()) {
+            CompletableFuture<?> _ = leader.useQueue(new QueueRequest.Settle(unread)); // if it fails, the locks expire
+        }
+        if (failure != null && reader.runs().isEmpty()) {
+            throw failure;
+        }
+        return taken.stream()
+                .filter(range -> range.from() < end)
+                .map(range -> range.between(range.from(), Math.min(end, range.to())))
+                .toList();
+    }
+
+    /** Makes an attempt at once, and again whenever this node sees jobs, until one has a result or the time is up. */
+    public <T> Optional<T> poll(
+            CallContext call,
+            String name,
+            String queue,
+            int count,
+            Duration timeout,
+            BooleanSupplier cancelled,
+            Attempt<T> attempt)
+            throws ServiceException {
+        if (timeout.isNegative() || timeout.compareTo(MAX_WAIT) > 0) {
+            throw ServiceException.invalid(
+                    "cannot wait " + timeout.toMillis() + " ms for a job; expected at most " + MAX_WAIT.toMillis());
+        }
+        Optional<T> result = attempt.run();
+        if (result.isPresent() || timeout.isZero()) {
+            return result;
+        }
+        long endNanos = environment.nanoTime() + Math.min(timeout.toNanos(), call.remainingNanos() / 4 * 3);
+        for (int watched = 0; ; ) {
+            LogSeries series = lookup.resolve(call, TopicName.of(name), Consistency.COMMITTED);
+            List<LogInfo> logs = lookup.logs(call, ServiceOperation.MOVE_CURSOR, series);
+            call.reserveForWaiting(Math.max(0, logs.size() - watched));
+            watched = logs.size();
+            BooleanSupplier resized =
+                    () -> series.count() > 0 && replica.topics().partitions(name) != series.count();
+            result = await(
+                    call,
+                    logs,
+                    queue,
+                    count,
+                    Duration.ofNanos(endNanos - environment.nanoTime()),
+                    () -> cancelled.getAsBoolean() || resized.getAsBoolean(),
+                    attempt);
+            if (result.isPresent() || !resized.getAsBoolean() || cancelled.getAsBoolean()) {
+                return result;
+            }
+        }
+    }
+
+    /** Makes an attempt whenever this node sees jobs in one of the logs, until one has a result or the time is up. */
+    public <T> Optional<T> await(
+            CallContext call,
+            List<LogInfo> logs,
+            String queue,
+            int count,
+            Duration timeout,
+            BooleanSupplier cancelled,
+            Attempt<T> attempt)
+            throws ServiceException {
+        long endNanos = environment.nanoTime() + Math.min(timeout.toNanos(), call.remainingNanos() / 4 * 3);
+        try {
+            // A take finds nothing if another consumer was quicker, or if this node is behind the leader or has another
+            // time.
+            for (long pauseMs = 1; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
+                Optional<T> result = waiters.await(queue, logs, count, endNanos, cancelled, attempt::run);
+                if (result == null || result.isPresent()) {
+                    return Objects.requireNonNullElse(result, Optional.empty());
+                }
+                environment.sleep(Duration.ofMillis(pauseMs));
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw ServiceException.unavailable("this node is stopping");
+        }
+    }
+
+    /** Settles jobs of a log or topic and appends their results, all or nothing. Returns a receipt for each batch. */
+    public List<AppendReceipt> settle(
+            CallContext call, String name, String queue, List<Answer> answers, List<NewBatch> results)
+            throws ServiceException {
+        call.authorize(ServiceOperation.MOVE_CURSOR, name);
+        if (answers.isEmpty() || answers.size() > MAX_JOBS) {
+            throw ServiceException.invalid(
+                    "the request has " + answers.size() + " receipts; expected 1 to " + MAX_JOBS);
+        }
+        ArgumentChecks.checkCursorName(queue);
+        shares.authorize(call, ServiceOperation.MOVE_CURSOR, queue);
+        LogSeries series = lookup.resolveAtLeader(call, TopicName.of(name));
+        List<Settlement> settlements = new ArrayList<>();
+        for (Answer answer : answers) {
+            if (!results.isEmpty() && answer.outcome != Settlement.Outcome.ACK) {
+                throw ServiceException.invalid(
+                        "results go only with jobs that are acknowledged; settle the other jobs in a request of their own");
+            }
+            settlements.add(settlement(call, series, queue, answer));
+        }
+        if (replica.stateVersion() < StateVersion.QUEUES) {
+            throw QueueOperations.notFound(name, queue);
+        }
+        if (!results.isEmpty()) {
+            return appends.appendAndSettle(call, results, settlements);
+        }
+        quotas.admit(call, List.of());
+        queues.apply(call, List.of(new QueueRequest.Settle(settlements)));
+        return List.of();
+    }
+
+    private Settlement settlement(CallContext call, LogSeries series, String queue, Answer answer)
+            throws ServiceException {
+        JobReceipt receipt = JobReceipt.parse(answer.receipt);
+        Predicate<LogInfo> belongs = log -> series.count() == 0
+                ? log.id() == series.firstLogId()
+                : LogName.partitionNumber(log.name()) >= 0
+                        && LogName.parent(log.name()).equals(series.name());
+        LogInfo log = replica.find(receipt.logId())
+                .filter(belongs)
+                .orElseThrow(() -> ServiceException.of(
+                        ServiceException.Code.LOCK_LOST,
+                        "the receipt " + receipt + " does not belong to '" + series.name()
+                                + "', but to another log or to a deleted one; nothing was changed"));
+        call.authorize(ServiceOperation.MOVE_CURSOR, log.name());
+        String error = answer.error.substring(0, Math.min(answer.error.length(), JobRange.MAX_ERROR_LENGTH));
+        try {
+            return new Settlement(
+                    log.id(),
+                    queue,
+                    receipt.offset(),
+                    receipt.offset() + 1,
+                    receipt.delivery(),
+                    answer.outcome,
+                    answer.durationMs,
+                    error);
+        } catch (IllegalArgumentException e) {
+            throw ServiceException.invalid(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** A change that has been proposed. */
+    public interface Proposal {
+        void await() throws ServiceException;
+    }
+
+    /**
+     * Proposes settlements, all or none, for a protocol that has given these jobs to the caller and keeps their receipts. Checks no permission,
+     * and does not count as a request.
+     */
+    public Proposal propose(CallContext call, List<Settlement> settlements) throws ServiceException {
+        CompletableFuture<?> applied = queues.propose(new QueueRequest.Settle(settlements));
+        return () -> wait.forChange(call, applied);
+    }
+}

@@ -1,0 +1,144 @@
+package io.walnut.node.service.raft;
+
+
+import io.walnut.node.raft.RaftMember;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.task.Environment;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Switches the replicated state to a newer version, which allows new kinds of commands. That locks out the members that do not support
+ * the version, so the leader waits until every member has reported support. Only a new cluster needs no more than a majority. The switch
+ * is an entry of the log, so later leaders need not ask again. Thread-safe.
+ */
+final class StateUpgrade {
+    private static final Logger LOG = LoggerFactory.getLogger(StateUpgrade.class);
+
+    /** Long enough for a new leader to hear from all members that are up. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(3);
+
+    /** A request may cause the switch up to this version, as in release 0.3.0. Later ones are left to {@link UpgradeFinalizer}. */
+    private static final int LAST_ON_DEMAND = 3;
+
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
+    private static final Duration WARNING_INTERVAL = Duration.ofMinutes(1);
+
+    private final Environment environment;
+    private final RaftMember group;
+    private final GroupLeader leader;
+    private final String nodeId;
+
+    /** A member that is down may be going back to an older release, but never to the first one, whose peer protocol differs. */
+    private final Set<String> supportSettings = new HashSet<>();
+
+    private CompletableFuture<?> upgrade = CompletableFuture.completedFuture(null);
+    private long nextWarningNanos;
+
+    StateUpgrade(RaftMember group, GroupLeader leader, String nodeId) {
+        this.environment = group.environment();
+        this.nextWarningNanos = environment.nanoTime();
+        this.group = group;
+        this.leader = leader;
+        this.nodeId = nodeId;
+    }
+
+    /** See {@link GroupLeader#requireStateVersion}. */
+    void require(int version) throws ServiceException {
+        if (group.logs().version() >= version) {
+            return;
+        }
+        String needs = "this request needs version " + version + " of the replicated state, but ";
+        if (version > LAST_ON_DEMAND && !isNewCluster()) {
+            leader.requireLeader();
+            if (group.logs().version() < version) {
+                throw ServiceException.refused(
+                        needs
+                                + "the cluster has not switched to it yet; upgrade all nodes, and run 'walnut upgrade finalize'");
+            }
+        }
+        switchTo(version, needs);
+    }
+
+    /** Waits until a new cluster has chosen its version, which it must do before it gets its first log. */
+    void awaitFirstVersion() throws ServiceException {
+        if (isNewCluster()) {
+            switchTo(StateVersion.SETTINGS, "the new cluster has not chosen the version of its state: ");
+        }
+    }
+
+    private boolean isNewCluster() {
+        return group.logs().version() == 1 && group.logs().pages().state().logs().catalogVersion() == 0;
+    }
+
+    /** Returns when the state has at least this version. The message of a failure begins with {@code context}. */
+    void switchTo(int version, String context) throws ServiceException {
+        long deadlineNanos = environment.nanoTime() + TIMEOUT.toNanos();
+        while (group.logs().version() < version) {
+            leader.requireLeader();
+            SupportedVersions supported = SupportedVersions.of(group, nodeId);
+            String problem = context
+                    + supported.obstacle(version).orElse("no majority has confirmed the switch in time; try again");
+            if (supported.common() < version) {
+                throw ServiceException.refused(problem);
+            }
+            if (environment.nanoTime() - deadlineNanos > 0) {
+                throw ServiceException.unavailable(problem);
+            }
+            poll(version);
+            try {
+                environment.sleep(POLL_INTERVAL);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw ServiceException.unavailable("this node is stopping");
+            }
+        }
+    }
+
+    synchronized boolean isSwitching() {
+        return !upgrade.isDone();
+    }
+
+    /** Proposes this version if all members support it, and the newest possible one in a new cluster. Does not wait for the result. */
+    synchronized void poll(int wanted) {
+        if (isSwitching() || group.logs().version() >= wanted) {
+            return;
+        }
+        SupportedVersions supported = SupportedVersions.of(group, nodeId);
+        supported.byMember().forEach((id, version) -> {
+            if (version >= StateVersion.SETTINGS) {
+                supportSettings.add(id);
+            }
+        });
+        supportSettings.retainAll(supported.byMember().keySet());
+        if (isNewCluster()) {
+            if (supported.hasMajority()) {
+                LOG.info("node={}: the new cluster starts in version {} of the state", nodeId, supported.common());
+                upgrade = leader.submit(new Command.Upgrade(supported.common()));
+            }
+        } else if (supported.obstacle(wanted).isEmpty()) {
+            propose(wanted);
+        } else if (group.logs().version() < StateVersion.SETTINGS
+                && supportSettings.equals(supported.byMember().keySet())) {
+            propose(StateVersion.SETTINGS);
+        } else if (environment.nanoTime() - nextWarningNanos >= 0) {
+            nextWarningNanos = environment.nanoTime() + WARNING_INTERVAL.toNanos();
+            LOG.warn(
+                    "node={}: the switch to version {} of the state waits: {}",
+                    nodeId,
+                    wanted,
+                    supported.obstacle(wanted).orElseThrow());
+        }
+    }
+
+    private void propose(int version) {
+        LOG.info("all nodes support version {} of the state; switching to it", version);
+        upgrade = leader.submit(new Command.Upgrade(version));
+    }
+}

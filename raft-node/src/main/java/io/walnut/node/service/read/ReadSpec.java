@@ -1,0 +1,30 @@
+package io.walnut.node.service.read;
+
+import io.walnut.node.service.call.Consistency;
+
+import io.walnut.wal.logs.command.Command;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a read or a tail asks for.
+ *
+ * @param logId {@link Command#ANY_LOG} matches every log of the name
+ * @param freshness null if the reader demands none
+ * @param filter null for all records
+ * @param acceptsGaps whether the reader can skip compacted records. If not, they count as trimmed. A filter implies true
+ */
+public record ReadSpec(
+        String log,
+        long logId,
+        long fromOffset,
+        Consistency consistency,
+        @Nullable MinFreshness freshness,
+        @Nullable ReadFilter filter,
+        boolean acceptsGaps) {
+    /**
+     * How current this node must be. A field that is 0 demands nothing.
+     *
+     * @param token from the {@link AppendReceipt} of an append that the read must see
+     */
+    public record MinFreshness(long token, long maxStalenessMs) {}
+}

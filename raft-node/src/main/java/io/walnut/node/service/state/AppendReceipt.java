@@ -1,0 +1,35 @@
+package io.walnut.node.service.state;
+
+import io.walnut.node.service.call.ServiceException;
+
+import io.walnut.wal.logs.Result;
+
+/**
+ * The acknowledgement of a batch, which is durable on a majority.
+ *
+ * @param duplicate whether the batch was a retry, and the offsets are those of the first attempt
+ * @param token a read that demands this token sees the batch
+ */
+public record AppendReceipt(long firstOffset, long nextOffset, long timestampMs, boolean duplicate, long token) {
+    /** Returns the receipt for a batch that this node has applied, or throws the reason why it was not appended. */
+    public static AppendReceipt of(Result.AppendOutcome outcome, long logId, LogReplica replica)
+            throws ServiceException {
+        return switch (outcome) {
+            case Result.Appended(long first, long next, long timestampMs, boolean duplicate) ->
+                new AppendReceipt(first, next, timestampMs, duplicate, replica.appliedIndex());
+            case Result.NotAppended(Result.Rejection rejection) ->
+                throw rejection.reason() == Result.Reason.OFFSET_MISMATCH
+                        ? ServiceException.offsetMismatch(
+                                withReadableEnd(rejection, logId, replica), replica.logs().writerEpoch(logId))
+                        : ServiceException.rejected(rejection);
+        };
+    }
+
+    /** Clients read up to the end in a mismatch and then expect it, so it must not lie behind an open transaction. */
+    private static Result.Rejection withReadableEnd(Result.Rejection mismatch, long logId, LogReplica replica) {
+        long end = Math.min(
+                mismatch.endOffset(),
+                replica.find(logId).map(replica::stableOffset).orElse(Long.MAX_VALUE));
+        return new Result.Rejection(mismatch.reason(), mismatch.message(), mismatch.startOffset(), end, end);
+    }
+}

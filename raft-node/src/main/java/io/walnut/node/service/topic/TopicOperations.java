@@ -1,0 +1,452 @@
+package io.walnut.node.service.topic;
+
+import io.walnut.node.service.log.LogCatalog;
+import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.log.LogOperations;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ArgumentChecks;
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.log.PartitionGuard;
+import io.walnut.node.service.log.LogOffset;
+import io.walnut.node.service.log.TopicPosition;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.log.WebHook;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.call.CallRunner;
+
+import io.walnut.wal.logs.LogAttributes;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.TopicInfo;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.state.CursorState;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+
+/**
+ * Manages topics. Unless a method says otherwise, it also takes the name of a single log, and needs its permission on every partition.
+ * {@link TopicRouter} appends and gets records, and {@link TopicScan} reads them. Thread-safe.
+ */
+public final class TopicOperations {
+    private static final int LOGS_PER_PAGE = 5_000;
+
+    private final LogReplica replica;
+    private final LogLeader leader;
+    private final LogCatalog catalog;
+    private final LogOperations logs;
+    private final LogLookup lookup;
+    private final CallRunner calls;
+    private final PartitionGuard guard;
+
+    /** What a name stands for, as far as the caller may see it: a log, partitions, or both. */
+    public record Resolved(Optional<LogInfo> log, int partitions, boolean compacted) {}
+
+    /** A part of a listing. {@code nextAfter} is the value of {@code after} for the next page, if there is one. */
+    public record Page(List<TopicSummary> topics, Optional<String> nextAfter) {}
+
+    /** The offset of a cursor in each log, and its total lag. */
+    public record CursorPosition(List<LogOffset> offsets, long lag) {}
+
+    public TopicOperations(
+            LogReplica replica,
+            LogLeader leader,
+            LogCatalog catalog,
+            LogOperations logs,
+            LogLookup lookup,
+            CallRunner calls,
+            PartitionGuard guard) {
+        this.replica = replica;
+        this.leader = leader;
+        this.catalog = catalog;
+        this.logs = logs;
+        this.lookup = lookup;
+        this.calls = calls;
+        this.guard = guard;
+    }
+
+    /** Creates all partitions or none. Also succeeds if an earlier attempt with the same {@code requestId}, other than 0, has done so. */
+    public void create(CallContext call, String name, int count, Map<Setting, Long> settings, long requestId)
+            throws ServiceException {
+        call.authorize(ServiceOperation.CREATE, first(name));
+        catalog.admit(call);
+        ArgumentChecks.checkLogName(name);
+        LogOperations.checkSettings(settings);
+        checkCount(count, 1);
+
+        try {
+            LogInfo _ = catalog.create(
+                    call,
+                    name,
+                    count,
+                    settings,
+                    catalog.stateVersion() >= StateVersion.TOPIC_DECLARATIONS
+                            ? LogAttributes.NONE.withRequestId(requestId)
+                            : LogAttributes.NONE);
+        } catch (ServiceException e) {
+            boolean repeated = e.code() == ServiceException.Code.LOG_EXISTS
+                    && requestId != 0
+                    && catalog.find(first(name))
+                            .filter(log ->
+                                    catalog.attributes(log.id()).requestId().equals(OptionalLong.of(requestId)))
+                            .isPresent();
+            if (!repeated) {
+                throw e;
+            }
+        }
+    }
+
+    /** Looks up a name. A permission on partition 0 is enough to count all partitions, as it is for Kafka's clients. */
+    public Resolved resolve(CallContext call, String name, Consistency consistency) throws ServiceException {
+        boolean seesPartitions = call.may(ServiceOperation.DESCRIBE, first(name));
+        boolean seesLog = call.may(ServiceOperation.DESCRIBE, name);
+        return calls.run(call, ServiceOperation.DESCRIBE, seesPartitions ? first(name) : name, () -> {
+            ArgumentChecks.checkLogName(name);
+            lookup.barrier(call, consistency);
+            Supplier<Optional<Resolved>> applied = () -> Optional.of(new Resolved(
+                            catalog.find(name).filter(_ -> seesLog),
+                            seesPartitions ? catalog.names().count(name) : 0,
+                            seesPartitions
+                                    && catalog.find(first(name))
+                                            .filter(log ->
+                                                    replica.logs().policy(log.id()).compactByKey())
+                                            .isPresent()))
+                    .filter(found -> found.log().isPresent() || found.partitions() > 0);
+            Optional<Resolved> found = applied.get();
+            if (found.isEmpty() && consistency == Consistency.COMMITTED) {
+                lookup.catchUp(call, "does not know log '" + name + "'");
+                found = applied.get();
+            }
+            return found.orElseThrow(() -> ServiceException.notFound(name));
+        });
+    }
+
+    /** Returns the log or the partitions of a name. Counts as one request. */
+    public LogSeries find(CallContext call, ServiceOperation operation, TopicName name, Consistency consistency)
+            throws ServiceException {
+        admit(call, operation, name);
+        return lookup.resolve(call, name, consistency);
+    }
+
+    private LogSeries findAtLeader(CallContext call, ServiceOperation operation, TopicName name)
+            throws ServiceException {
+        admit(call, operation, name);
+        return lookup.resolveAtLeader(call, name);
+    }
+
+    private void admit(CallContext call, ServiceOperation operation, TopicName name) throws ServiceException {
+        call.authorize(operation, name.authorizedAs(call, operation));
+        catalog.admit(call);
+    }
+
+    /** May read index files. */
+    public TopicDescription describe(CallContext call, TopicName name, Consistency consistency)
+            throws ServiceException {
+        LogSeries series = find(call, ServiceOperation.DESCRIBE, name, consistency);
+        List<LogInfo> all = lookup.logs(call, ServiceOperation.DESCRIBE, series);
+        long bytes = 0;
+        SortedMap<String, Long> lag = new TreeMap<>();
+        for (LogInfo log : all) {
+            bytes += catalog.sizeBytes(log.name()).orElse(0L);
+            replica.cursors(log.name())
+                    .forEach((cursor, state) -> lag.merge(cursor, replica.recordsFrom(log, state.offset()), Long::sum));
+        }
+        return new TopicDescription(
+                TopicSummary.of(series, all, replica),
+                List.copyOf(all.subList(0, Math.min(all.size(), TopicDescription.MAX_LOGS))),
+                bytes,
+                catalog.settings(series),
+                WebHook.in(replica.logs().attributes(series.firstLogId())),
+                lag,
+                series.count() > 0
+                        && replica.topics()
+                                .find(series.name())
+                                .filter(topic -> topic.state().declared())
+                                .isPresent(),
+                all.stream()
+                        .mapToLong(log -> replica.logs().writerEpoch(log.id()))
+                        .min()
+                        .orElse(0));
+    }
+
+    /**
+     * Like {@link LogOperations#search}, but lists each topic once, in the place of its partition 0. If the caller may see only some
+     * partitions of a topic, these are listed as logs.
+     */
+    public Page list(CallContext call, String prefix, String contains, String after, int limit, Consistency consistency)
+            throws ServiceException {
+        Map<String, Boolean> visible = new HashMap<>();
+        Function<LogInfo, String> listedAs = log -> {
+            String topic = catalog.names().topicOrLog(log.name());
+            return !topic.equals(log.name())
+                            && topic.startsWith(prefix)
+                            && visible.computeIfAbsent(topic, _ -> maySeeAll(call, topic))
+                    ? topic
+                    : log.name();
+        };
+        Predicate<LogInfo> isFirst =
+                log -> log.name().endsWith("/0") || listedAs.apply(log).equals(log.name());
+        LogOperations.Listing page =
+                logs.search(call, prefix, LogOperations.containing(contains).and(isFirst), after, limit, consistency);
+        List<TopicSummary> topics = new ArrayList<>();
+        for (LogInfo log : page.logs()) {
+            catalog.names().resolve(listedAs.apply(log)).ifPresent(series -> {
+                List<LogInfo> found = IntStream.range(0, Math.max(1, series.count()))
+                        .mapToObj(number -> replica.find(series.logName(number)))
+                        .flatMap(Optional::stream)
+                        .toList();
+                if (!found.isEmpty()) {
+                    topics.add(TopicSummary.of(series, found, replica));
+                }
+            });
+        }
+        return new Page(topics, page.nextAfter());
+    }
+
+    private boolean maySeeAll(CallContext call, String topic) {
+        return IntStream.range(0, catalog.names().count(topic))
+                .allMatch(number -> call.may(ServiceOperation.DESCRIBE, topic + "/" + number));
+    }
+
+    /** Changes the given settings of all partitions at once, and keeps the others. */
+    public void alter(CallContext call, TopicName name, Map<Setting, Long> settings, WebHook webHook)
+            throws ServiceException {
+        LogSeries series = findAtLeader(call, ServiceOperation.ALTER, name);
+        LogCatalog.authorize(call, ServiceOperation.ALTER, series, 0);
+        LogOperations.checkSettings(settings);
+        WebHook checked = webHook.normalized();
+        if (checked.values().values().stream().anyMatch(value -> !value.isEmpty())) {
+            leader.requireStateVersion(StateVersion.WEB_HOOKS);
+        }
+        catalog.configure(call, series, logs.supported(settings), checked::applyTo);
+    }
+
+    /** Adds partitions, until the topic has {@code count}. Succeeds if it has that many already. */
+    public void grow(CallContext call, TopicName name, int count) throws ServiceException {
+        // Only the new partitions need the permission to create them, which an ACL gives with 'alter'.
+        boolean seesTopic = call.may(ServiceOperation.DESCRIBE, first(name.name()))
+                && catalog.find(first(name.name())).isPresent();
+        LogSeries series = findAtLeader(
+                call,
+                seesTopic ? ServiceOperation.DESCRIBE : ServiceOperation.CREATE,
+                new TopicName(name.name(), true, name.firstLogId()));
+        if (series.count() == 0) {
+            throw ServiceException.refused("'" + name.name()
+                    + "' is a single log, and cannot get partitions; create a topic with another name");
+        }
+        checkCount(count, series.count());
+        if (count > series.count()) {
+            catalog.grow(call, series, count);
+        }
+    }
+
+    /** Raises the writer epoch of a log, or of all partitions at once. */
+    public void fence(CallContext call, TopicName name, long epoch) throws ServiceException {
+        LogSeries series = findAtLeader(call, ServiceOperation.FENCE, name);
+        if (series.count() == 0) {
+            LogInfo _ = logs.fence(call, series.name(), series.firstLogId(), epoch);
+            return;
+        }
+        LogOperations.checkEpoch(epoch);
+        catalog.fence(call, series, epoch);
+        for (LogInfo log : lookup.logs(call, ServiceOperation.FENCE, series)) {
+            LogInfo _ = logs.requireComplete(log);
+        }
+    }
+
+    /** Says whether numbered logs are a topic. Otherwise they can have gaps and be deleted one by one, and share no settings or writer epoch. */
+    public void declare(CallContext call, String name, boolean isTopic) throws ServiceException {
+        LogSeries series = findAtLeader(call, ServiceOperation.ALTER, new TopicName(name, true, Command.ANY_LOG));
+        if (series.count() == 0) {
+            throw ServiceException.refused("'" + name + "' is a single log, and there is no log '" + first(name)
+                    + "'; expected numbered logs");
+        }
+        requireOrdinary(series);
+        catalog.declare(call, series, isTopic);
+    }
+
+    /** A part of {@link #numbered}. */
+    public record Numbered(List<TopicInfo> topics, Optional<String> nextAfter) {}
+
+    /** Lists the names that have a log {@code NAME/0}. Before the state stores topics, it shows what the switch would store. */
+    public Numbered numbered(CallContext call, String after) throws ServiceException {
+        return calls.run(call, ServiceOperation.LIST, "", () -> {
+            lookup.barrier(call, Consistency.LINEARIZABLE);
+            List<String> next = new ArrayList<>();
+            List<TopicInfo> found = replica.topics().preview(after, LOGS_PER_PAGE, next::add).stream()
+                    .filter(topic -> !topic.partition(0).startsWith(ServiceOperation.INTERNAL_PREFIX)
+                            && call.may(ServiceOperation.DESCRIBE, topic.partition(0)))
+                    .toList();
+            return new Numbered(found, next.stream().findFirst());
+        });
+    }
+
+    private static void checkCount(int count, int min) throws ServiceException {
+        if (count < min || count > LogSeries.MAX_LOGS) {
+            throw ServiceException.invalid(
+                    "the number of partitions is " + Integer.toUnsignedString(count) + "; expected " + min + " to "
+                            + LogSeries.MAX_LOGS + (min > 1 ? ", because a topic can only grow" : ""));
+        }
+    }
+
+    /** Removes the records before an offset from each partition. */
+    public void trim(CallContext call, TopicName name, OffsetSpec before) throws ServiceException {
+        LogSeries series = findAtLeader(call, ServiceOperation.TRIM, name);
+        requireOrdinary(series);
+        List<LogOffset> offsets = offsets(call, ServiceOperation.TRIM, series, before, Consistency.COMMITTED);
+        for (LogOffset each : offsets) {
+            lookup.requireReadable(call, each.log(), each.offset());
+        }
+        catalog.trim(call, series, offsets);
+    }
+
+    /** Deletes a log, or all partitions of a topic at once. Refuses numbered logs that were created one by one. */
+    public void delete(CallContext call, TopicName name) throws ServiceException {
+        LogSeries series = findAtLeader(call, ServiceOperation.DELETE, name);
+        requireOrdinary(series);
+        if (series.count() == 0) {
+            logs.delete(call, series.name(), series.firstLogId(), false);
+        } else {
+            guard.checkDeletion(series);
+            catalog.delete(call, series);
+        }
+    }
+
+    private static void requireOrdinary(LogSeries series) throws ServiceException {
+        if (series.logName(0).startsWith(ServiceOperation.INTERNAL_PREFIX)) {
+            throw ServiceException.refused(
+                    "'" + series.name()
+                            + "' holds state of the Kafka port, which would be lost; to delete a consumer group, run 'walnut group rm'");
+        }
+    }
+
+    /** Deletes the logs {@code name/0}, {@code name/1} and so on at once, however they were created. */
+    public void deletePartitions(CallContext call, String name, long firstLogId) throws ServiceException {
+        call.authorize(ServiceOperation.DELETE, first(name));
+        catalog.admit(call);
+        LogInfo first = lookup.atLeader(call, first(name), firstLogId);
+        catalog.delete(
+                call,
+                new LogSeries(name, first.id(), Math.max(1, catalog.names().count(name))));
+    }
+
+    /** Returns an offset in each log of a series that {@link #find} has returned. May read index files. */
+    public List<LogOffset> offsets(
+            CallContext call, ServiceOperation operation, LogSeries series, OffsetSpec spec, Consistency consistency)
+            throws ServiceException {
+        if (spec instanceof OffsetSpec.Resume(TopicPosition position)) {
+            return resume(call, operation, series, position, consistency);
+        }
+        List<LogOffset> offsets = new ArrayList<>();
+        for (LogInfo log : lookup.logs(call, operation, series)) {
+            offsets.add(new LogOffset(log, offset(series, log, spec)));
+        }
+        return offsets;
+    }
+
+    long offset(LogSeries series, LogInfo log, OffsetSpec spec) throws ServiceException {
+        return switch (spec) {
+            case OffsetSpec.Last(long records) -> {
+                ArgumentChecks.checkOffset(records);
+                yield logs.offsetOfLast(log, records);
+            }
+            case OffsetSpec.Time(long timestampMs) ->
+                Math.min(
+                        LogLookup.fromIndex(log.name(), () -> replica.offsetAt(log.id(), timestampMs)),
+                        replica.stableOffset(log));
+            case OffsetSpec.Exact(long offset) -> {
+                ArgumentChecks.checkOffset(offset);
+                if (series.count() > 1) {
+                    throw ServiceException.invalid(
+                            "an offset belongs to one log, but topic '" + series.name() + "' has " + series.count()
+                                    + " partitions; give a time or a position instead, or name a partition such as '"
+                                    + series.logName(0) + "'");
+                }
+                yield offset;
+            }
+            case OffsetSpec.Resume _ ->
+                throw ServiceException.invalid("expected the start, the end, a time or an offset");
+        };
+    }
+
+    private List<LogOffset> resume(
+            CallContext call,
+            ServiceOperation operation,
+            LogSeries series,
+            TopicPosition position,
+            Consistency consistency)
+            throws ServiceException {
+        List<LogInfo> all = lookup.logs(call, operation, series);
+        int known = position.offsets().size();
+        if (all.size() < known
+                || all.subList(0, known).stream().mapToLong(LogInfo::id).max().orElse(0) != position.newestLogId()) {
+            if (consistency != Consistency.COMMITTED) {
+                throw ServiceException.of(
+                        ServiceException.Code.LOG_NOT_FOUND,
+                        "the position does not belong to '" + series.name()
+                                + "', but to another log or topic, or to a deleted one of this name; start again without it");
+            }
+            // The position may come from a node that is ahead of this one.
+            lookup.catchUp(call, "does not know the logs of that position");
+            return resume(
+                    call,
+                    operation,
+                    lookup.resolve(call, TopicName.of(series.name()), Consistency.LOCAL),
+                    position,
+                    Consistency.LOCAL);
+        }
+        return IntStream.range(0, all.size())
+                .mapToObj(number -> new LogOffset(
+                        all.get(number), number < known ? position.offsets().get(number) : 0))
+                .toList();
+    }
+
+    /** Returns a cursor of a series that {@link #find} has returned. A partition without that cursor counts from its start. */
+    public Optional<CursorPosition> cursor(CallContext call, LogSeries series, String cursor) throws ServiceException {
+        List<LogOffset> offsets = new ArrayList<>();
+        boolean found = false;
+        for (LogInfo log : lookup.logs(call, ServiceOperation.DESCRIBE, series)) {
+            CursorState state = replica.cursors(log.name()).get(cursor);
+            found |= state != null;
+            offsets.add(new LogOffset(log, state == null ? log.startOffset() : state.offset()));
+        }
+        long lag = offsets.stream()
+                .mapToLong(each -> replica.recordsFrom(each.log(), each.offset()))
+                .sum();
+        return found ? Optional.of(new CursorPosition(offsets, lag)) : Optional.empty();
+    }
+
+    /** Returns the settings for web hooks of a log or topic that the caller is about to append to. */
+    public WebHook webHook(CallContext call, String name) throws ServiceException {
+        call.authorize(ServiceOperation.APPEND, name);
+        return WebHook.in(replica.logs().attributes(
+                lookup.resolveAtLeader(call, TopicName.of(name)).firstLogId()));
+    }
+
+    /** Returns the settings for web hooks that this node knows, without a check of permissions. */
+    public WebHook knownWebHook(String name) {
+        return replica.find(name)
+                .or(() -> replica.find(first(name)))
+                .map(log -> WebHook.in(replica.logs().attributes(log.id())))
+                .orElse(WebHook.NONE);
+    }
+
+    private static String first(String name) {
+        return name + "/0";
+    }
+}

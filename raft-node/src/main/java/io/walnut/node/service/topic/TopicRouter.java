@@ -1,0 +1,402 @@
+package io.walnut.node.service.topic;
+
+import io.walnut.node.service.call.ServiceInternal;
+import io.walnut.node.service.call.BoundedWait;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.log.LogCatalog;
+import io.walnut.node.service.append.AppendOperations;
+import io.walnut.node.service.append.KeyLookups;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.state.AppendReceipt;
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.CallRunner;
+import io.walnut.node.service.append.TopicKeys;
+
+import com.google.common.primitives.Ints;
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.keys.KeyPartitions;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.TopicInfo;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.FirstAppend;
+import io.walnut.wal.logs.command.LogSeries;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntPredicate;
+
+/** Finds the partitions for the records and keys of a topic. The methods also take the name of a single log. See ADR 48. Thread-safe. */
+public final class TopicRouter {
+    /** As many empty records as the default {@code limits.entry-size} has room for. */
+    private static final int MAX_ROUTED = 2 << 20;
+
+    /** The partition of a record, in a {@link TopicRoute} and in the response to a client. */
+    private static final int ROUTED_BYTES = 12;
+
+    /** Many deletes of one key that has values in many partitions could otherwise multiply a batch. */
+    private static final int MAX_COPIED_BYTES = 4 << 20;
+
+    /** The heap that a copy takes. */
+    private static final int COPY_BYTES = 32;
+
+    /** A route changes when a concurrent attempt is applied first, and again when its key expires. */
+    private static final int MAX_ROUTINGS = 3;
+
+    private final LogReplica replica;
+    private final LogLookup lookup;
+    private final BoundedWait wait;
+    private final AppendOperations appends;
+    private final TopicKeys keys;
+    private final AtomicInteger turn = new AtomicInteger();
+
+    /** The batch that one log has appended. */
+    public record Appended(String log, AppendReceipt receipt) {}
+
+    /** The newest record of a key, and its log. */
+    public record Found(String log, RecordPage.Run record) {}
+
+    /**
+     * Decides the partition of each record. The state stores it with an idempotency key.
+     *
+     * @param size the number of partitions by which keys find their homes; 0 if all records go to {@code partition}
+     * @param partition that of the condition's key, or -1 for its home
+     */
+    private record Placement(int size, int partition) {
+        static Placement decode(long encoded) {
+            return new Placement((int) encoded, (int) (encoded >> Integer.SIZE));
+        }
+
+        long encode() {
+            return (long) partition << Integer.SIZE | size;
+        }
+    }
+
+    public TopicRouter(LogReplica replica, LogLookup lookup, BoundedWait wait, AppendOperations appends) {
+        this.replica = replica;
+        this.lookup = lookup;
+        this.wait = wait;
+        this.appends = appends;
+        this.keys = appends.keys.topics;
+    }
+
+    /** Appends the records of a batch without a producer to their partitions, all or nothing. Blocks until the outcome is known. */
+    public List<Appended> append(CallContext call, NewBatch batch) throws ServiceException {
+        return rerouting(() -> appendParts(call, partition(call, batch)));
+    }
+
+    /** Repeats a change that routes its records with {@link #partition}, if it was refused only because they must be routed again. */
+    public static <T> T rerouting(CallRunner.Work<T> change) throws ServiceException {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                return change.run();
+            } catch (ServiceException.Rejected e) {
+                if (e.reason != Reason.ROUTE_CHANGED) {
+                    throw e;
+                }
+                if (attempt == MAX_ROUTINGS) {
+                    throw ServiceException.unavailable(e.getMessage() + "; try again");
+                }
+            }
+        }
+    }
+
+    private List<Appended> appendParts(CallContext call, List<NewBatch> parts) throws ServiceException {
+        if (parts.size() == 1) {
+            try {
+                // Ends within append.timeout.
+                return List.of(new Appended(
+                        parts.getFirst().log(),
+                        appends.append(call, parts.getFirst()).join()));
+            } catch (CompletionException e) {
+                throw ServiceException.from(e);
+            }
+        }
+        List<AppendReceipt> receipts = appends.appendAll(call, parts, List.of());
+        List<Appended> appended = new ArrayList<>();
+        for (NewBatch part : parts) {
+            appended.add(new Appended(part.log(), receipts.get(appended.size())));
+        }
+        return appended;
+    }
+
+    /** Returns the batches that {@link #append} would append. */
+    public List<NewBatch> partition(CallContext call, NewBatch batch) throws ServiceException {
+        try {
+            LogSeries series = open(call, TopicName.of(batch.log()));
+            if (series.count() == 0) {
+                return List.of(batch);
+            }
+            RecordItems items = RecordItems.of(batch.records());
+            return route(call, series, batch, items, true).split(batch, items);
+        } catch (ServiceException e) {
+            if (e.code() != ServiceException.Code.NOT_LEADER) { // the request goes on to the leader
+                appends.countError();
+            }
+            throw e;
+        }
+    }
+
+    /**
+     * Returns where {@link #append} would put the records of a batch, for a client that appends them with its own producers.
+     *
+     * @param scoped whether the client passes the scope of the route on, which those of release 0.4.0 do not
+     */
+    public TopicRoute route(CallContext call, TopicName name, NewBatch batch, boolean scoped) throws ServiceException {
+        LogSeries series = open(call, name);
+        RecordItems items = RecordItems.of(batch.records());
+        if (items.count() > MAX_ROUTED) {
+            throw ServiceException.tooLarge("the batch has " + items.count() + " records; the limit for routing is "
+                    + MAX_ROUTED + ": send fewer at once");
+        }
+        call.reserve((long) ROUTED_BYTES * items.count());
+        TopicRoute route = route(call, series, batch, items, scoped);
+        int _ = route.conditionalPartition(batch, items);
+        var used = new BitSet();
+        route.partitions().forEach(used::set);
+        route.copies().forEach(copy -> used.set(copy.partition()));
+        for (int partition : used.stream().toArray()) {
+            call.authorize(ServiceOperation.APPEND, series.logName(partition));
+        }
+        return route;
+    }
+
+    private LogSeries open(CallContext call, TopicName name) throws ServiceException {
+        call.authorize(ServiceOperation.APPEND, name.authorizedAs(call, ServiceOperation.APPEND));
+        return lookup.resolveAtLeader(call, name);
+    }
+
+    private TopicRoute route(CallContext call, LogSeries series, NewBatch batch, RecordItems items, boolean asked)
+            throws ServiceException {
+        if (series.count() == 0) {
+            return new TopicRoute(series, Collections.nCopies(items.count(), 0), List.of(), null);
+        }
+        boolean stored = replica.topics().areStored();
+        NewBatch.TopicPart scope = asked && stored ? new NewBatch.TopicPart(0, null) : null;
+        boolean deletes =
+                items.hasDeletes() && replica.logs().policy(series.firstLogId()).compactByKey();
+        if (!batch.hasKeys() && !deletes) {
+            return new TopicRoute(
+                    series, partitions(batch, items, new Placement(series.count(), -1)), List.of(), scope);
+        }
+        TopicInfo topic = keys.topic(series);
+        var current = new LogSeries(topic.name(), topic.id(), topic.partitions());
+        long deadlineNanos = wait.lookupDeadlineNanos(call);
+        var placement = new Placement(
+                topic.partitions(), partitionOfCondition(call, topic, batch, scope != null, deadlineNanos));
+        if (batch.keys().idempotencyKey() != null) {
+            long hash = KeyLookups.contentHash(batch.keys(), batch.records(), items.count());
+            FirstAppend first = stored ? appends.keys.first(call, topic, batch).orElse(null) : null;
+            if (first != null && first.contentHash() != hash) {
+                throw ServiceException.rejected(new Result.Rejection(
+                        Reason.IDEMPOTENCY_CONFLICT,
+                        "in topic '" + topic.name() + "', this idempotency key was used for other records",
+                        0,
+                        0,
+                        0));
+            }
+            if (first != null) {
+                var routed = new NewBatch.RoutedKey(hash, first.firstOffset(), true);
+                return new TopicRoute(
+                        current,
+                        partitions(batch, items, Placement.decode(first.firstOffset())),
+                        List.of(),
+                        scope == null ? null : new NewBatch.TopicPart(0, routed));
+            }
+            Optional<TopicRoute> earlier =
+                    repeatByPartitions(call, topic, batch, items, placement.partition, deletes, deadlineNanos);
+            if (earlier.isPresent()) {
+                return earlier.get();
+            }
+            Set<Integer> used = new HashSet<>(partitions(batch, items, placement));
+            placement = used.size() == 1 ? new Placement(0, used.iterator().next()) : placement;
+            scope = scope == null
+                    ? null
+                    : new NewBatch.TopicPart(0, new NewBatch.RoutedKey(hash, placement.encode(), false));
+        }
+        var route = new TopicRoute(current, partitions(batch, items, placement), List.of(), scope);
+        boolean repeatable = scope == null && batch.keys().idempotencyKey() != null;
+        return deletes ? withCopies(topic, route, items, _ -> true, repeatable, deadlineNanos) : route;
+    }
+
+    /** A key stays in its partition when it is changed under a condition, so its offsets tell such changes apart. */
+    private int partitionOfCondition(
+            CallContext call, TopicInfo topic, NewBatch batch, boolean scoped, long deadlineNanos)
+            throws ServiceException {
+        ByteBuffer key = batch.keys().conditionKey();
+        if (key == null || topic.partitions() == 1) {
+            return -1;
+        }
+        LogCatalog.authorize(
+                call, ServiceOperation.READ, new LogSeries(topic.name(), topic.id(), topic.partitions()), 0);
+        List<TopicKeys.Write> writes = keys.writes(topic, key, deadlineNanos);
+        if (writes.isEmpty()) {
+            return -1;
+        }
+        TopicKeys.Write newest = writes.getFirst();
+        if (!scoped
+                && batch.keys().keyLog() == null
+                && newest.live()
+                && newest.offset() == batch.keys().keyOffset()
+                && keys.isAmbiguous(writes, key)) {
+            keys.noteRefusal(newest.log().id(), newest.offset());
+            throw ServiceException.rejected(new Result.Rejection(
+                    Reason.KEY_MISMATCH,
+                    "the key is at offset " + newest.offset() + " of '"
+                            + newest.log().name()
+                            + "'; the append may have expected that offset of another partition, so get the key again",
+                    0,
+                    0,
+                    newest.offset()));
+        }
+        return newest.partition();
+    }
+
+    /** Records without a key stay together. They follow the idempotency key, so that a repeat goes to the same partition. */
+    private List<Integer> partitions(NewBatch batch, RecordItems items, Placement placement) throws ServiceException {
+        if (placement.size == 0 || (placement.size == 1 && placement.partition < 0)) {
+            return Collections.nCopies(items.count(), Math.max(0, placement.partition));
+        }
+        String id = batch.keys().idempotencyKey();
+        int withoutKey = id == null
+                ? Math.floorMod(turn.getAndIncrement(), placement.size)
+                : KeyPartitions.home(StandardCharsets.UTF_8.encode(id), placement.size);
+        int[] partitions = new int[items.count()];
+        items.each((record, _) -> {
+            ByteBuffer key = record.key();
+            partitions[record.ordinal()] = key == null
+                    ? withoutKey
+                    : placement.partition >= 0 && key.equals(batch.keys().conditionKey())
+                            ? placement.partition
+                            : KeyPartitions.home(key, placement.size);
+        });
+        return Ints.asList(partitions);
+    }
+
+    /**
+     * Looks for a first attempt whose idempotency key only its partitions know. That is one from an older state, or from a client that
+     * splits its records by itself.
+     */
+    private Optional<TopicRoute> repeatByPartitions(
+            CallContext call,
+            TopicInfo topic,
+            NewBatch batch,
+            RecordItems items,
+            int conditional,
+            boolean deletes,
+            long deadlineNanos)
+            throws ServiceException {
+        var series = new LogSeries(topic.name(), topic.id(), topic.partitions());
+        NewBatch plain = batch.withKeys(batch.keys().withoutCondition())
+                .withConditions(OptionalLong.empty(), batch.writerEpoch());
+        for (int size : topic.state().sizes()) {
+            var route =
+                    new TopicRoute(series, partitions(batch, items, new Placement(size, conditional)), List.of(), null);
+            if (isRepeat(call, route.split(plain, items))) {
+                return Optional.of(route);
+            }
+            if (deletes) {
+                route = withCopies(
+                        topic, route, items, new HashSet<>(route.partitions())::contains, true, deadlineNanos);
+                if (!route.copies().isEmpty() && isRepeat(call, route.split(plain, items))) {
+                    return Optional.of(route);
+                }
+            }
+        }
+        return Optional.empty();
+    }
+
+    private boolean isRepeat(CallContext call, List<NewBatch> parts) throws ServiceException {
+        for (NewBatch part : parts) {
+            if (!appends.keys.isRepeat(call, lookup.atLeader(call, part.log(), Command.ANY_LOG), part)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /**
+     * Copies each delete to the compacted partitions that have a value of its key, so that their readers see it and the value is removed.
+     *
+     * @param repeatable whether a partition with records of the batch also gets the copy if its value is already deleted. A repeat then
+     *     gives it the same records as the first attempt
+     */
+    private TopicRoute withCopies(
+            TopicInfo topic,
+            TopicRoute route,
+            RecordItems items,
+            IntPredicate searched,
+            boolean repeatable,
+            long deadlineNanos)
+            throws ServiceException {
+        Set<Integer> always = repeatable ? new HashSet<>(route.partitions()) : Set.of();
+        List<TopicRoute.Copy> copies = new ArrayList<>();
+        long[] bytes = {0};
+        items.each((record, _) -> {
+            ByteBuffer key = record.key();
+            if (!record.deletes() || key == null) {
+                return;
+            }
+            for (int partition : KeyPartitions.searched(topic, key)) {
+                if (partition != route.partitions().get(record.ordinal())
+                        && searched.test(partition)
+                        && replica.logs().policy(keys.partition(topic, partition).id()).compactByKey()
+                        && keys.write(topic, partition, key, deadlineNanos)
+                                .filter(other -> other.live() || always.contains(partition))
+                                .isPresent()) {
+                    copies.add(new TopicRoute.Copy(record.ordinal(), partition));
+                    bytes[0] += Math.max(COPY_BYTES, record.size());
+                }
+            }
+            if (bytes[0] > MAX_COPIED_BYTES) {
+                throw ServiceException.tooLarge(
+                        "the deletes of this batch must be copied to other partitions, which takes more than "
+                                + MAX_COPIED_BYTES + " bytes; send fewer at once");
+            }
+        });
+        return route.withCopies(copies);
+    }
+
+    /** Returns the newest record of a key, unless the key is absent. The caller may read every log of the series. */
+    @ServiceInternal
+    public Optional<Found> get(CallContext call, LogSeries series, ByteBuffer key, Consistency consistency)
+            throws ServiceException {
+        LogInfo home = lookup.log(series, KeyPartitions.home(key, series.count()));
+        lookup.requireCompacted(call, home, consistency);
+        long deadlineNanos = wait.lookupDeadlineNanos(call);
+        Optional<Found> found;
+        if (series.count() == 0) {
+            found = replica.newestRecord(home, key, deadlineNanos).map(record -> new Found(home.name(), record));
+        } else {
+            TopicInfo topic = keys.topic(series);
+            LogCatalog.authorize(
+                    call,
+                    ServiceOperation.READ,
+                    new LogSeries(topic.name(), topic.id(), topic.partitions()),
+                    series.count());
+            found = keys.writes(topic, key, deadlineNanos).stream()
+                    .findFirst()
+                    .filter(TopicKeys.Write::live)
+                    .map(newest -> new Found(newest.log().name(), newest.write().record()));
+        }
+        if (replica.find(series.firstLogId()).isEmpty()) {
+            throw ServiceException.deleted(series.name());
+        }
+        return found;
+    }
+}

@@ -1,0 +1,5 @@
+/** Describes and changes topics, and routes records and keys to their partitions. */
+@NullMarked
+package io.walnut.node.service.topic;
+
+import org.jspecify.annotations.NullMarked;

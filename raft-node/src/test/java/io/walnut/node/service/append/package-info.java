@@ -1,0 +1,4 @@
+@NullMarked
+package io.walnut.node.service.append;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.walnut.node.service.call;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.walnut.node.service.group;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.walnut.node.service.state;
+
+import org.jspecify.annotations.NullMarked;
