@@ -150,7 +150,8 @@ final class NodeGauges {
                         .map(pause -> Sample.of(pause.toNanos() / 1e9))
                         .toList());
         metrics.gauge(
-                Metric.WALNUT_INDEX_FILES, () -> group.logs().pages().state().batches().fileCount());
+                Metric.WALNUT_INDEX_FILES,
+                () -> group.logs().pages().state().batches().fileCount());
         metrics.gauge(
                 Metric.WALNUT_INDEX_REPAIRED_FILES,
                 () -> group.logs().indexFiles().map(IndexMaintenance::repairs).orElse(0L));

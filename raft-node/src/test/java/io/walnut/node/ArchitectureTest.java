@@ -1,10 +1,10 @@
 package io.walnut.node;
 
-import static com.tngtech.archunit.core.domain.properties.CanBeAnnotated.Predicates.annotatedWith;
 import static com.tngtech.archunit.core.domain.JavaAccess.Predicates.target;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.type;
+import static com.tngtech.archunit.core.domain.properties.CanBeAnnotated.Predicates.annotatedWith;
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
@@ -20,10 +20,10 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
-import io.walnut.node.service.call.ServiceInternal;
 import io.walnut.node.append.CommandLog;
 import io.walnut.node.security.AuditLog;
 import io.walnut.node.security.TlsContexts;
+import io.walnut.node.service.call.ServiceInternal;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.StateVersion;
@@ -241,5 +241,4 @@ class ArchitectureTest {
             .resideOutsideOfPackage("io.walnut.node.service..")
             .should()
             .accessTargetWhere(target(annotatedWith(ServiceInternal.class)));
-
 }

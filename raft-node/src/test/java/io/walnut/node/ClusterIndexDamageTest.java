@@ -86,7 +86,13 @@ class ClusterIndexDamageTest {
         await(
                 "the batches are in files",
                 () -> cluster.running().stream()
-                        .allMatch(n -> cluster.member(n).logs().pages().state().batches().inHeap() < HEAP_BATCHES));
+                        .allMatch(n -> cluster.member(n)
+                                        .logs()
+                                        .pages()
+                                        .state()
+                                        .batches()
+                                        .inHeap()
+                                < HEAP_BATCHES));
     }
 
     private IndexMaintenance files(int n) {
@@ -165,7 +171,8 @@ class ClusterIndexDamageTest {
             harm(follower, layer, instances, Harm.FLIP);
             cluster.start(follower);
             cluster.settle();
-            assertThat(cluster.member(follower).logs().pages().state().logs().size()).isEqualTo(11);
+            assertThat(cluster.member(follower).logs().pages().state().logs().size())
+                    .isEqualTo(11);
             if (instances.size() == 2) {
                 // The member has replayed its whole log, and may have taken a snapshot before it had index files again.
                 awaitFlush();

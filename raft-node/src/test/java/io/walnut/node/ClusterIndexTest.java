@@ -52,7 +52,8 @@ class ClusterIndexTest {
         cluster.settle();
         await(
                 "the batches are in files",
-                () -> cluster.running().stream().allMatch(n -> state(cluster, n).batches().inHeap() < HEAP_BATCHES));
+                () -> cluster.running().stream()
+                        .allMatch(n -> state(cluster, n).batches().inHeap() < HEAP_BATCHES));
     }
 
     private static List<Path> indexFiles(Path directory) throws IOException {

@@ -124,7 +124,8 @@ final class FinalChecks {
 
     private static void checkFiles(SimulatedNode node, LogStateMachine state) throws IOException {
         List<String> keyFiles = names(node.keyDirectory());
-        String internal = state.keys().idempotencyLog().map(log -> log.id() + "-").orElse("none");
+        String internal =
+                state.keys().idempotencyLog().map(log -> log.id() + "-").orElse("none");
         check(
                 keyFiles.stream().allMatch(name -> name.startsWith(internal)),
                 "the files of deleted logs go",

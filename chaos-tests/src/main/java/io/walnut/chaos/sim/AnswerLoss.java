@@ -60,7 +60,11 @@ final class AnswerLoss {
         return log.endOffset()
                 + Math.min(
                         log.endOffset(),
-                        logs.pages().state().transactions().stableOffset(log.id()).orElse(Long.MAX_VALUE));
+                        logs.pages()
+                                .state()
+                                .transactions()
+                                .stableOffset(log.id())
+                                .orElse(Long.MAX_VALUE));
     }
 
     @Override

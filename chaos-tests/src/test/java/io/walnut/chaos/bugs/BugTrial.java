@@ -178,7 +178,8 @@ final class BugTrial {
 
     /** The tests of the command line start nodes with the helpers of the node's tests. */
     private static String testClassPath(String module) {
-        return testClasses(module) + (module.equals("raft-node/cli") ? File.pathSeparator + testClasses("raft-node") : "");
+        return testClasses(module)
+                + (module.equals("raft-node/cli") ? File.pathSeparator + testClasses("raft-node") : "");
     }
 
     /** Not on the class path of this module: the nodes of its clusters would log as the engine's tests do. */

@@ -5,7 +5,6 @@ import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.command.Command;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.OffsetCommitRequest;

@@ -1,8 +1,8 @@
 package io.walnut.node.grpc;
 
 import io.grpc.stub.StreamObserver;
-import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.status.StatusMessages;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.StatusRequest;

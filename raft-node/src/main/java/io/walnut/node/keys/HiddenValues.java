@@ -50,7 +50,8 @@ public final class HiddenValues {
 
     /** Returns the declared topic with several partitions to which a log belongs. */
     public static Optional<TopicInfo> topicOf(LogStateMachine state, long logId) {
-        return state.logs().describe(logId)
+        return state.logs()
+                .describe(logId)
                 .flatMap(log -> state.topics().of(log.name()))
                 .filter(topic -> topic.state().declared() && topic.partitions() > 1);
     }
@@ -78,8 +79,11 @@ public final class HiddenValues {
                             .add(each)));
         }
         for (var partition : byPartition.entrySet()) {
-            LogInfo other = state.logs().describe(topic.partition(partition.getKey())).orElse(null);
-            if (other != null && other.id() != logId && state.logs().policy(other.id()).compactByKey()) {
+            LogInfo other =
+                    state.logs().describe(topic.partition(partition.getKey())).orElse(null);
+            if (other != null
+                    && other.id() != logId
+                    && state.logs().policy(other.id()).compactByKey()) {
                 search(state, logId, other, partition.getValue(), hiding);
             }
         }

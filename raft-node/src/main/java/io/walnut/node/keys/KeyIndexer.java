@@ -130,7 +130,10 @@ final class KeyIndexer implements LogStateMachine.Listener {
     private boolean isIndexed(long logId) {
         LogStateMachine state = pages.state();
         return state.logs().policy(logId).compactByKey()
-                || state.keys().idempotencyLog().filter(log -> log.id() == logId).isPresent();
+                || state.keys()
+                        .idempotencyLog()
+                        .filter(log -> log.id() == logId)
+                        .isPresent();
     }
 
     private void dropDamaged() throws IOException {
@@ -245,8 +248,10 @@ final class KeyIndexer implements LogStateMachine.Listener {
                 || live.log().endOffset() < range.toOffset()) {
             return false;
         }
-        long later =
-                pages.state().batches().offsetAt(range.logId(), range.lastAppendMs() + 1).orElse(0L);
+        long later = pages.state()
+                .batches()
+                .offsetAt(range.logId(), range.lastAppendMs() + 1)
+                .orElse(0L);
         return live.count(Math.max(later, range.fromOffset()), range.toOffset()) == 0;
     }
 

@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 record LiveRecords(LogInfo log, OffsetRanges removed) {
     /** Returns null if the log does not exist. */
     static @Nullable LiveRecords of(LogStateMachine state, long logId) {
-        return state.batches().span(logId, 0, 0)
+        return state.batches()
+                .span(logId, 0, 0)
                 .map(span -> new LiveRecords(span.log(), span.compaction().removed()))
                 .orElse(null);
     }

@@ -51,7 +51,8 @@ public final class ExtentWriter {
     /** Erases, from the batches that are added later, the records before the extent and those that the log has removed. */
     public ExtentWriter withoutDeadRecords(LogStateMachine state) {
         if (state.version() >= StateVersion.REDUCED_ENTRIES) {
-            state.batches().span(logId, 0, 0)
+            state.batches()
+                    .span(logId, 0, 0)
                     .ifPresent(log ->
                             live = new LiveOffsets(endOffset, log.compaction().removed()));
         }

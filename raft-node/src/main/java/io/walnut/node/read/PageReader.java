@@ -1,6 +1,5 @@
 package io.walnut.node.read;
 
-import io.walnut.wal.logs.machine.Batches;
 import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.batch.RecordPage;
@@ -16,6 +15,7 @@ import io.walnut.wal.logs.command.BatchReader;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.ArchiveIndex;
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.wal.logs.machine.ExtentReader;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.record.BatchView;
@@ -108,8 +108,10 @@ public final class PageReader {
     /** Reads a page. Empty if the log is gone, or the first offset was trimmed. */
     public Optional<RecordPage> read(long logId, Query query) throws UnreadableException {
         Extents archived = state().archive().extents(logId);
-        Batches.Span span =
-                (query.fromOffset < archived.endOffset() ? state().batches().span(logId, 0, 0) : span(logId, query)).orElse(null);
+        Batches.Span span = (query.fromOffset < archived.endOffset()
+                        ? state().batches().span(logId, 0, 0)
+                        : span(logId, query))
+                .orElse(null);
         if (span == null || query.fromOffset < span.log().startOffset()) {
             return Optional.empty();
         }
@@ -131,7 +133,8 @@ public final class PageReader {
                 return Optional.of(page);
             }
         } catch (UnreadableException e) {
-            OffsetRanges now = state().batches().span(logId, 0, 0)
+            OffsetRanges now = state().batches()
+                    .span(logId, 0, 0)
                     .map(later -> later.compaction().removed())
                     .orElse(removed);
             if (isLocal(logId, query.fromOffset)
@@ -146,7 +149,8 @@ public final class PageReader {
     /** Returns false if the offset is archived or trimmed, or the log is gone. */
     private boolean isLocal(long logId, long offset) {
         return offset >= state().archive().extents(logId).endOffset()
-                && state().logs().describe(logId)
+                && state().logs()
+                        .describe(logId)
                         .filter(log -> offset >= log.startOffset())
                         .isPresent();
     }

@@ -63,7 +63,8 @@ public final class RecordHash {
     }
 
     private Position addLogs(Position from, Position to) throws IOException {
-        List<LogInfo> logs = pages.state().logs().describe(from.log).map(List::of).orElseGet(() -> after(from.log));
+        List<LogInfo> logs =
+                pages.state().logs().describe(from.log).map(List::of).orElseGet(() -> after(from.log));
         for (; !logs.isEmpty(); logs = after(logs.getLast().name())) {
             for (LogInfo log : logs) {
                 if (!to.log.isEmpty() && log.name().compareTo(to.log) > 0) {
@@ -103,7 +104,11 @@ public final class RecordHash {
         }
         long from = Math.max(
                 first,
-                pages.state().logs().describe(log.id()).map(LogInfo::startOffset).orElse(end));
+                pages.state()
+                        .logs()
+                        .describe(log.id())
+                        .map(LogInfo::startOffset)
+                        .orElse(end));
         if (!batches.isEmpty() && batches.getLast().endOffset() <= from) {
             return from; // they were trimmed meanwhile
         }

@@ -42,7 +42,11 @@ public final class RecordScan {
             RecordPage page = read(new PageReader.Query(next, to, Long.MAX_VALUE, PAGE_BYTES, null))
                     .orElse(null);
             if (page == null) { // trimmed or deleted
-                next = pages.state().logs().describe(logId).map(LogInfo::startOffset).orElse(to);
+                next = pages.state()
+                        .logs()
+                        .describe(logId)
+                        .map(LogInfo::startOffset)
+                        .orElse(to);
                 continue;
             }
             for (RecordPage.Run run : page.runs()) {
@@ -71,7 +75,9 @@ public final class RecordScan {
             return pages.read(logId, query);
         } catch (PageReader.UnreadableException e) {
             if (e.getCause() instanceof AcceptedLossException
-                    && pages.state().keys().idempotencyLog()
+                    && pages.state()
+                            .keys()
+                            .idempotencyLog()
                             .filter(log -> log.id() == logId)
                             .isPresent()) {
                 return Optional.of(RecordPage.empty(e.endOffset));

@@ -1,9 +1,9 @@
 package io.walnut.node.retention;
 
-import io.walnut.wal.logs.machine.Batches;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -18,7 +18,8 @@ final class CompactionDeadlines {
     /** Returns the ids of the logs with a record that has waited for a compaction for longer than their topic allows. */
     static List<Long> due(LogStateMachine state, long nowMs) {
         List<Long> due = new ArrayList<>();
-        state.compactions().deadlines()
+        state.compactions()
+                .deadlines()
                 .forEach((first, lagMs) -> partitions(state, first)
                         .flatMap(name -> state.logs().describe(name).stream())
                         .filter(log -> isDue(state, log, lagMs, nowMs))
@@ -39,13 +40,17 @@ final class CompactionDeadlines {
             return false;
         }
         try {
-            Compaction last = state.batches().span(log.id(), 0, 0)
+            Compaction last = state.batches()
+                    .span(log.id(), 0, 0)
                     .map(Batches.Span::compaction)
                     .orElse(Compaction.NONE);
             long clean = Math.max(log.startOffset(), last.cleanOffset());
             return nowMs - lagMs >= Math.max(last.expiresMs(), last.timestampMs())
                     || (log.endOffset() > clean
-                            && state.batches().offsetAt(log.id(), nowMs - lagMs + 1).orElse(0L) > clean
+                            && state.batches()
+                                            .offsetAt(log.id(), nowMs - lagMs + 1)
+                                            .orElse(0L)
+                                    > clean
                             && state.compactions().compactableEnd(log.id(), nowMs) > clean);
         } catch (UncheckedIOException e) {
             return false; // the maintenance reports the index file, and the other logs go on

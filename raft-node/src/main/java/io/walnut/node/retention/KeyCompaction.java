@@ -1,6 +1,5 @@
 package io.walnut.node.retention;
 
-import io.walnut.wal.logs.machine.Batches;
 import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
@@ -11,7 +10,7 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.DeleteHolds;
 import io.walnut.wal.logs.gaps.OffsetRanges;
-import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
 import java.io.IOException;
@@ -313,7 +312,9 @@ final class KeyCompaction {
     }
 
     private void submit() {
-        if (pages.state().batches().span(logId, 0, 0)
+        if (pages.state()
+                .batches()
+                .span(logId, 0, 0)
                 .filter(now -> !now.compaction().holds().equals(stored))
                 .isPresent()) {
             throw new ConcurrentModificationException(

@@ -140,7 +140,9 @@ public final class RetentionScheduler implements AutoCloseable {
 
     private void expireTransactions(ProducerExpiry producers) {
         if (pages.state().heapUsage().transactions().count() > 0) {
-            pages.state().transactions().expiry(tick(), TRANSACTIONAL_ID_IDLE_TIME.toMillis(), logsPerCommand)
+            pages.state()
+                    .transactions()
+                    .expiry(tick(), TRANSACTIONAL_ID_IDLE_TIME.toMillis(), logsPerCommand)
                     .forEach(this::apply);
             producers.evictTransactionalIds(pages.state(), this::tick, logsPerCommand, this::apply);
         }

@@ -1,18 +1,17 @@
 package io.walnut.node.service;
 
-import io.walnut.node.service.call.BoundedWait;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.Consistency;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.LogLeader;
-import io.walnut.node.service.call.CallRunner;
-
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.Acl;
 import io.walnut.node.security.StoredPassword;
+import io.walnut.node.service.call.BoundedWait;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.CallRunner;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.AccessTable;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;

@@ -176,7 +176,8 @@ public final class ArchiveAdmin implements AutoCloseable {
     }
 
     private boolean covers(List<Place> places, Pack pack, PackSalvage.Loss loss) {
-        String log = member.state().logs().describe(loss.logId()).map(LogInfo::name).orElse("");
+        String log =
+                member.state().logs().describe(loss.logId()).map(LogInfo::name).orElse("");
         return places.stream()
                 .anyMatch(place -> place.pack.equals(pack.name())
                         && place.log.equals(log)

@@ -65,7 +65,9 @@ final class ArchiveRetention {
     }
 
     private boolean removesRecords(long logId, long beforeOffset) {
-        return member.state().batches().span(logId, 0, 0)
+        return member.state()
+                .batches()
+                .span(logId, 0, 0)
                 .filter(log -> log.compaction().removed().skipBack(beforeOffset)
                         > log.log().startOffset())
                 .isPresent();

@@ -1,6 +1,5 @@
 package io.walnut.node.tier;
 
-import io.walnut.wal.logs.machine.Batches;
 import io.walnut.node.config.TierConfig;
 import io.walnut.node.pack.ArchiveBlock;
 import io.walnut.node.pack.ExtentWriter;
@@ -9,6 +8,7 @@ import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.machine.ArchiveIndex;
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.util.ArrayDeque;
@@ -100,7 +100,8 @@ final class Archiver {
         LogStateMachine state = member.state();
         return state.logs().policy(logId).archives()
                 && offset >= state.archive().extents(logId).endOffset()
-                && state.logs().describe(logId)
+                && state.logs()
+                        .describe(logId)
                         .filter(log -> offset >= log.startOffset())
                         .isPresent();
     }

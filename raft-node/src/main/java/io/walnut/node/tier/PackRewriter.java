@@ -1,6 +1,5 @@
 package io.walnut.node.tier;
 
-import io.walnut.wal.logs.machine.Batches;
 import com.google.common.collect.Lists;
 import io.walnut.node.config.TierConfig;
 import io.walnut.node.pack.ArchiveBlock;
@@ -11,8 +10,8 @@ import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.machine.ArchiveIndex;
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.wal.logs.machine.ExtentSearch;
-import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -123,7 +122,8 @@ final class PackRewriter {
         var salvage = new PackSalvage(store, pack);
         List<ExtentWriter> copies = new ArrayList<>();
         for (Extent extent : pager.takeOut(damaged.in(pack.id()))) {
-            Batches.Span log = member.state().batches().span(extent.logId(), 0, 0).orElse(null);
+            Batches.Span log =
+                    member.state().batches().span(extent.logId(), 0, 0).orElse(null);
             if (log == null || log.log().startOffset() >= extent.toOffset()) {
                 continue;
             }

@@ -3,9 +3,9 @@ package io.walnut.node.web;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.walnut.node.service.log.SettingValues;
+import io.walnut.node.service.log.WebHook;
 import io.walnut.node.service.topic.TopicDescription;
 import io.walnut.node.service.topic.TopicSummary;
-import io.walnut.node.service.log.WebHook;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import java.time.Instant;
 import java.util.List;
@@ -53,7 +53,10 @@ public final class LogFields {
 
     /** Leaves out the partitions. */
     public static ObjectNode put(ObjectNode json, TopicDescription topic) {
-        put(json, topic.summary()).put("bytes", topic.bytes());
+        put(json, topic.summary())
+                .put("bytes", topic.bytes())
+                .put("declared", topic.declared())
+                .put("writer_epoch", topic.writerEpoch());
         putSettings(json, topic.settings().values(), topic.webHook());
         ArrayNode differing = json.putArray("differing_settings");
         topic.settings().differing().forEach(setting -> differing.add(SettingValues.name(setting)));

@@ -541,6 +541,7 @@ components:
         last_append: {type: string, format: date-time, nullable: true}
         partitions: {type: integer, description: Absent or 0 for a single log.}
         logs: {type: array, items: {$ref: "#/components/schemas/Log"}, description: The first 1000 partitions.}
+        declared: {type: boolean, description: False for numbered logs that are no topic.}
         differing_settings: {type: array, items: {type: string}, description: The settings on which the partitions disagree.}
         groups:
           type: array

@@ -18,7 +18,6 @@ import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.command.Settlement;
-import io.walnut.wal.logs.machine.Backlogs;
 import io.walnut.wal.logs.machine.IndexMaintenance;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package io.walnut.node.service;
 
-
 import com.google.protobuf.ByteString;
 import io.walnut.bytes.Checksums;
 import io.walnut.protocol.v1.EncodedBatch;

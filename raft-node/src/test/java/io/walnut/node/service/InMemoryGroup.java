@@ -1,8 +1,5 @@
 package io.walnut.node.service;
 
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.cluster.NodeStatus;
-
 import com.google.common.collect.ConcurrentHashMultiset;
 import com.google.common.collect.Multiset;
 import com.google.common.io.MoreFiles;
@@ -11,8 +8,10 @@ import com.google.common.reflect.Reflection;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.service.cluster.NodeStatus;
 import io.walnut.node.service.raft.GroupLeader;
 import io.walnut.node.service.raft.GroupReplica;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;

@@ -1,7 +1,5 @@
 package io.walnut.node.service;
 
-import io.walnut.node.service.call.ServiceException;
-
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftMember;
@@ -11,6 +9,7 @@ import io.walnut.node.raft.members.UpgradeSchedule;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.transport.FollowerFields;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;

@@ -1,17 +1,16 @@
 package io.walnut.node.service;
 
-import io.walnut.node.service.append.NewBatch;
-import io.walnut.node.service.log.OffsetSpec;
-import io.walnut.node.service.queue.JobOperations;
-import io.walnut.node.service.queue.Delivery;
-import io.walnut.node.service.queue.QueueOperations;
-import io.walnut.node.service.call.ServiceException;
-
 import static io.walnut.node.service.ServedMember.CALL;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.queue.Delivery;
+import io.walnut.node.service.queue.JobOperations;
+import io.walnut.node.service.queue.QueueOperations;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.command.QueueRequest;

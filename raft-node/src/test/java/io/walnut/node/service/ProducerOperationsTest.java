@@ -1,11 +1,10 @@
 package io.walnut.node.service;
 
-import io.walnut.node.service.append.NewBatch;
-
 import static io.walnut.node.service.ServedMember.CALL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.service.append.NewBatch;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.wal.logs.ProducerPosition;
 import java.nio.file.Path;

@@ -1,13 +1,12 @@
 package io.walnut.node.service;
 
-import io.walnut.node.service.read.ReadOperations;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.AppendReceipt;
-
 import static io.walnut.node.service.ServedMember.CALL;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.read.ReadOperations;
 import io.walnut.node.service.read.ReadOperations.TimedOffset;
+import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.command.Command;

@@ -1,9 +1,5 @@
 package io.walnut.node.service;
 
-import io.walnut.node.service.append.NewBatch;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.AppendReceipt;
-
 import static io.walnut.testing.Await.await;
 
 import io.walnut.node.config.NodeConfig;
@@ -14,8 +10,11 @@ import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.RatisMember;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.security.Caller;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.raft.GroupLeader;
 import io.walnut.node.service.raft.GroupReplica;
+import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.Record;

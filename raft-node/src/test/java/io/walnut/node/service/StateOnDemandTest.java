@@ -1,6 +1,5 @@
 package io.walnut.node.service;
 
-
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

@@ -1,17 +1,16 @@
 package io.walnut.node.service;
 
-import io.walnut.node.service.read.TopicScan;
-import io.walnut.node.service.log.OffsetSpec;
-import io.walnut.node.service.log.TopicName;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.Consistency;
-import io.walnut.node.service.log.LogOffset;
-
 import static io.walnut.node.service.ServedMember.CALL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogOffset;
+import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.read.TopicScan;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.List;

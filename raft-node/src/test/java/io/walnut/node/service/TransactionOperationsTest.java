@@ -1,17 +1,5 @@
 package io.walnut.node.service;
 
-import io.walnut.node.service.append.NewBatch;
-import io.walnut.node.service.append.CursorUpdate;
-import io.walnut.node.service.log.LogOperations;
-import io.walnut.node.service.producer.TransactionOperations;
-import io.walnut.node.service.read.ReadOperations;
-import io.walnut.node.service.coordinator.CoordinatorLog;
-import io.walnut.node.service.call.Consistency;
-import io.walnut.node.service.read.ReadSpec;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.read.ReadSink;
-import io.walnut.node.service.call.CallRunner;
-
 import static io.walnut.node.service.ServedMember.CALL;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -23,7 +11,18 @@ import io.walnut.node.raft.bootstrap.RestoredMember;
 import io.walnut.node.read.RecordHash;
 import io.walnut.node.retention.ProducerExpiry;
 import io.walnut.node.retention.RetentionScheduler;
+import io.walnut.node.service.append.CursorUpdate;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.call.CallRunner;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.coordinator.CoordinatorLog;
+import io.walnut.node.service.log.LogOperations;
+import io.walnut.node.service.producer.TransactionOperations;
+import io.walnut.node.service.read.ReadOperations;
+import io.walnut.node.service.read.ReadSink;
+import io.walnut.node.service.read.ReadSpec;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.Wal;
 import io.walnut.wal.logs.LogInfo;

@@ -71,12 +71,15 @@ class ColdReadTest {
             assertThat(pages.read(log, one(offset, null)))
                     .isEqualTo(sim.modelPages().read(log, one(offset, null)));
             long timeMs = 1_000_000 + 5 * offset;
-            assertThat(pages.offsetAt(log, timeMs)).isEqualTo(sim.model.batches().offsetAt(log, timeMs));
-            long exact = sim.model.batches().skipToRecordTime(log, offset, 220, 950).orElseThrow();
+            assertThat(pages.offsetAt(log, timeMs))
+                    .isEqualTo(sim.model.batches().offsetAt(log, timeMs));
+            long exact =
+                    sim.model.batches().skipToRecordTime(log, offset, 220, 950).orElseThrow();
             assertThat(pages.skipToRecordTime(log, offset, 220, 950).orElseThrow())
                     .isBetween(offset, exact);
         }
-        assertThat(sim.state.batches().highestRecordTime(log, 220)).isEqualTo(sim.model.batches().highestRecordTime(log, 220));
+        assertThat(sim.state.batches().highestRecordTime(log, 220))
+                .isEqualTo(sim.model.batches().highestRecordTime(log, 220));
         assertThat(pages.skipToRecordTime(log, 0, 220, 1_000)).contains(220L);
     }
 

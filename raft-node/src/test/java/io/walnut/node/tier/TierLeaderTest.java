@@ -161,7 +161,8 @@ class TierLeaderTest {
             sim.model.retention().expiry(sim.nowMs, 10).forEach(command -> sim.model.apply(0, command.encode()));
             leader.run();
             leader.run();
-            assertThat(sim.state.logs().list("", "", 2)).isEqualTo(sim.model.logs().list("", "", 2));
+            assertThat(sim.state.logs().list("", "", 2))
+                    .isEqualTo(sim.model.logs().list("", "", 2));
         }
         assertThat(sim.state.logs().describe(b).orElseThrow().startOffset()).isEqualTo(298);
         sim.assertReadable();
@@ -308,7 +309,8 @@ class TierLeaderTest {
         long highestMs = sim.state.batches().highestRecordTime(a, 10).orElseThrow();
 
         assertThat(sim.state.batches().skipToRecordTime(a, 0, 10, highestMs)).contains(0L);
-        assertThat(sim.state.batches().skipToRecordTime(a, 0, 10, highestMs + 1)).contains(10L);
+        assertThat(sim.state.batches().skipToRecordTime(a, 0, 10, highestMs + 1))
+                .contains(10L);
     }
 
     @Test

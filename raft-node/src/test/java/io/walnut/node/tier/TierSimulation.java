@@ -221,7 +221,8 @@ final class TierSimulation implements AutoCloseable {
     /** Everything is archived, and the store has nothing but live bytes. */
     void assertSettled() throws IOException {
         assertReadable();
-        state.batches().eachBatch(0, Long.MAX_VALUE, (log, _) -> assertThat(log.name()).isEqualTo(LogName.ARCHIVE_PAGES));
+        state.batches()
+                .eachBatch(0, Long.MAX_VALUE, (log, _) -> assertThat(log.name()).isEqualTo(LogName.ARCHIVE_PAGES));
         assertThat(state.archive().packsWithDeadBytes()).isEmpty();
         assertThat(objects.keySet())
                 .containsExactlyElementsOf(

@@ -1,7 +1,7 @@
 package io.walnut.simulation.access;
 
-import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.simulation.cluster.SimulatedNode;
 import java.util.function.Function;
 

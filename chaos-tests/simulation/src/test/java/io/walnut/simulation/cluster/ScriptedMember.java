@@ -61,7 +61,8 @@ final class ScriptedMember implements RaftMember {
     ScriptedMember(ScriptedGroup group, SimulatedNode node) throws IOException {
         this.group = group;
         this.node = node;
-        this.replicated = new LogsState(node.disk.directory, node.config.snapshot().heapBatches());
+        this.replicated =
+                new LogsState(node.disk.directory, node.config.snapshot().heapBatches());
         this.view = new LogView(replicated, _ -> node.disk::read);
         this.clock = new ClusterClock(new ClockSource(), node.environment);
         this.applied = node.disk.loadSnapshot(replicated);

@@ -2,8 +2,8 @@ package io.walnut.simulation.kafka;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.simulation.cluster.ScriptedGroup;

@@ -3,8 +3,8 @@ package io.walnut.simulation.kafka;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.log.OffsetSpec;
-import io.walnut.node.service.queue.QueueOperations;
 import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.queue.QueueOperations;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;

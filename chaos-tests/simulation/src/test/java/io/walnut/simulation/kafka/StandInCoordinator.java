@@ -4,14 +4,14 @@ import static io.walnut.node.simulation.BrokenRule.check;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.walnut.node.batch.RecordPage;
-import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.coordinator.ConsumerGroup;
 import io.walnut.node.service.coordinator.CoordinatorLog;
 import io.walnut.node.service.coordinator.KafkaGroups;
 import io.walnut.node.service.log.OffsetSpec;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ReadCheck;

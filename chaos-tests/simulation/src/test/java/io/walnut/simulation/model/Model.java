@@ -1,6 +1,5 @@
 package io.walnut.simulation.model;
 
-import io.walnut.wal.logs.machine.Batches;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.simulation.BrokenRule;
@@ -13,6 +12,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.machine.ArchiveIndex;
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -479,7 +479,8 @@ public final class Model {
 
     /** The command is null if it was rejected. */
     private void compare(ModelLog log, Command command) {
-        Batches.Span span = replica.batches().span(log.id, 0, 0)
+        Batches.Span span = replica.batches()
+                .span(log.id, 0, 0)
                 .orElseThrow(() -> new BrokenRule("a log stays until it is deleted", log.name));
         check(span.log().startOffset() >= log.start, "offsets never go back", () -> log.name);
         check(

@@ -54,11 +54,10 @@ public final class ModelLimits {
     }
 
     private long jobs(long logId, String queue, boolean locked) {
-        return model.replica.queues()
-                .unfinished(logId, queue).stream()
-                        .filter(range -> range.isLocked() == locked)
-                        .mapToLong(JobRange::size)
-                        .sum();
+        return model.replica.queues().unfinished(logId, queue).stream()
+                .filter(range -> range.isLocked() == locked)
+                .mapToLong(JobRange::size)
+                .sum();
     }
 
     /** Judges a command after the rest of the model has taken it in. The command is null if it was rejected. */

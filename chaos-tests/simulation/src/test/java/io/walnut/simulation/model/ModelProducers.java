@@ -164,7 +164,10 @@ public final class ModelProducers {
                 producer.named = false;
                 producer.begin(producer.epoch + 1);
                 if (mayLackRoom(1)
-                        && model.replica.producers().position(log.id, open.producerId()).isEmpty()) {
+                        && model.replica
+                                .producers()
+                                .position(log.id, open.producerId())
+                                .isEmpty()) {
                     evict(open.producerId());
                 }
                 evict();
@@ -195,7 +198,10 @@ public final class ModelProducers {
     void resolve(Command.ResolveProducer resolve, Result.Opened result) {
         if (result == null
                 && (!log.exists()
-                        || model.replica.producers().position(log.id, resolve.producerId()).isEmpty())) {
+                        || model.replica
+                                .producers()
+                                .position(log.id, resolve.producerId())
+                                .isEmpty())) {
             return;
         }
         Producer producer = use(resolve.producerId(), resolve.epoch());

@@ -12,7 +12,6 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.command.Settlement;
-import io.walnut.wal.logs.machine.Queues;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -92,7 +91,8 @@ public final class ModelQueues {
     }
 
     public QueueInfo info(ModelLog log, String name, long nowMs) {
-        return model.replica.queues()
+        return model.replica
+                .queues()
                 .info(log.id, name, nowMs)
                 .orElseThrow(() -> new BrokenRule("a queue stays until it is deleted", name));
     }

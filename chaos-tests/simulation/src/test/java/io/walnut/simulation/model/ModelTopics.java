@@ -10,7 +10,6 @@ import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.gaps.OffsetRanges;
-import io.walnut.wal.logs.machine.Queues;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -325,10 +324,17 @@ public final class ModelTopics {
                     "a fenced writer stays out of the topic",
                     () -> log.name + " should have epoch " + log.writerEpoch);
             if (log.createdIndex == model.index()) {
-                Map<Setting, Long> found = model.replica.logs().policy(log.id).values(model.replica.logs().settings(log.id));
+                Map<Setting, Long> found = model.replica
+                        .logs()
+                        .policy(log.id)
+                        .values(model.replica.logs().settings(log.id));
                 check(
                         found.entrySet().stream().allMatch(each -> each.getValue() == log.setting(each.getKey()))
-                                && model.replica.logs().cursors(log.name).keySet().containsAll(log.cursors.keySet()),
+                                && model.replica
+                                        .logs()
+                                        .cursors(log.name)
+                                        .keySet()
+                                        .containsAll(log.cursors.keySet()),
                         "a new partition has the settings of its topic",
                         () -> log.name + " has " + found + ", expected " + log.settings + " and " + log.cursors);
             }

@@ -213,8 +213,9 @@ public final class ModelTransactions {
     void expire(Command.ExpireTransactions expire) {
         for (long producerId : expire.producerIds()) {
             Id id = byProducer.get(producerId);
-            TransactionInfo now =
-                    id == null ? null : model.replica.transactions().find(id.name).orElse(null);
+            TransactionInfo now = id == null
+                    ? null
+                    : model.replica.transactions().find(id.name).orElse(null);
             if (id != null && (now == null || now.status() != id.status)) {
                 long limitMs = id.status == Status.OPEN ? id.timeoutMs : expire.idleMs();
                 check(

@@ -1,14 +1,13 @@
 package io.walnut.simulation.model;
 
-import io.walnut.wal.logs.machine.Batches;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.wal.logs.machine.LogStateMachine;
-import io.walnut.wal.logs.machine.Queues;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
@@ -103,7 +102,8 @@ public final class StateRules {
         List<BatchLocation> batches = span.batches();
         for (int i = 0; i < batches.size(); i += 1 + batches.size() / SEARCHES) {
             BatchLocation batch = batches.get(i);
-            long recordMs = state.batches().highestRecordTime(id, batch.endOffset()).orElseThrow();
+            long recordMs =
+                    state.batches().highestRecordTime(id, batch.endOffset()).orElseThrow();
             answers.add(new Answer(
                     "searches for offset " + batch.baseOffset() + " of " + log.name(),
                     List.of(
@@ -112,7 +112,8 @@ public final class StateRules {
                             state.batches().offsetAt(id, batch.timestampMs()),
                             state.batches().offsetAt(id, batch.timestampMs() + 1),
                             state.batches().skipToRecordTime(id, 0, log.endOffset(), recordMs),
-                            state.batches().skipToRecordTime(id, batch.baseOffset(), log.endOffset(), batch.timestampMs()))));
+                            state.batches()
+                                    .skipToRecordTime(id, batch.baseOffset(), log.endOffset(), batch.timestampMs()))));
         }
     }
 }

@@ -9,7 +9,6 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.machine.LogStateMachine;
-import io.walnut.wal.logs.machine.Queues;
 import java.nio.ByteBuffer;
 import java.util.HashSet;
 import java.util.Map;

@@ -2,11 +2,11 @@ package io.walnut.simulation.topic;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.coordinator.ConsumerGroup;
-import io.walnut.node.service.append.CursorUpdate;
 import io.walnut.node.service.GroupOperations;
-import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.append.CursorUpdate;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.coordinator.ConsumerGroup;
+import io.walnut.node.service.log.OffsetSpec;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.workload.Reply;

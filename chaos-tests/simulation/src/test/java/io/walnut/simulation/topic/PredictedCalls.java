@@ -2,8 +2,8 @@ package io.walnut.simulation.topic;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.simulation.workload.Reply;

@@ -2,8 +2,8 @@ package io.walnut.simulation.topic;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.WrittenRecord;

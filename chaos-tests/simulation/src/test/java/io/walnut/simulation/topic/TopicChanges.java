@@ -1,9 +1,9 @@
 package io.walnut.simulation.topic;
 
-import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.append.NewBatch;
-import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.log.OffsetSpec;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.log.WebHook;
 import io.walnut.simulation.model.Model;
@@ -193,9 +193,13 @@ public final class TopicChanges implements Activity {
 
     private void declare(RandomGenerator random) throws Exception {
         boolean isTopic = random.nextBoolean();
+        boolean hasGap =
+                IntStream.range(topic.partitions().size(), 20).anyMatch(number -> exists(topic.partition(number)));
         if (model.topics.areStored()
                 && calls.expect(
-                        topic.partitions().isEmpty() ? Code.REFUSED : null,
+                        topic.partitions().isEmpty() || (isTopic && hasGap && !topic.isDeclared())
+                                ? Code.REFUSED
+                                : null,
                         "declares " + (isTopic ? "a topic" : "numbered logs"),
                         (service, call) -> service.topics().declare(call, NAME, isTopic))) {
             requireEffect(topic.isDeclared() == isTopic);

@@ -2,12 +2,12 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.call.Consistency;
-import io.walnut.node.service.queue.JobOperations;
 import io.walnut.node.service.append.NewBatch;
-import io.walnut.node.service.log.OffsetSpec;
-import io.walnut.node.service.queue.QueueOperations;
+import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.queue.JobOperations;
+import io.walnut.node.service.queue.QueueOperations;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
 import java.time.Duration;

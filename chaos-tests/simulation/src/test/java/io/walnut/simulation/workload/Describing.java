@@ -2,13 +2,13 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import io.walnut.node.service.NodeService;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.log.LogOperations;
-import io.walnut.node.service.NodeService;
 import io.walnut.node.service.producer.ProducerOperations;
 import io.walnut.node.service.read.ReadOperations;
-import io.walnut.node.service.call.ServiceException;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;

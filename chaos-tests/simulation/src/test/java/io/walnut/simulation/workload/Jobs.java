@@ -2,15 +2,15 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.append.CursorUpdate;
-import io.walnut.node.service.queue.Delivery;
-import io.walnut.node.service.queue.JobOperations;
 import io.walnut.node.service.append.NewBatch;
-import io.walnut.node.service.log.OffsetSpec;
-import io.walnut.node.service.queue.QueueOperations;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.queue.Delivery;
+import io.walnut.node.service.queue.JobOperations;
+import io.walnut.node.service.queue.QueueOperations;
+import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
@@ -22,7 +22,6 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Settlement;
 import io.walnut.wal.logs.gaps.OffsetRanges;
-import io.walnut.wal.logs.machine.Backlogs;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.time.Duration;
 import java.util.List;

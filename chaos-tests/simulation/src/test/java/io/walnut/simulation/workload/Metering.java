@@ -3,9 +3,9 @@ package io.walnut.simulation.workload;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.append.CursorUpdate;
 import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.WrittenRecord;

@@ -1,8 +1,8 @@
 package io.walnut.simulation.workload;
 
 import io.walnut.node.batch.RecordPage;
-import io.walnut.node.service.read.ReadSink;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.read.ReadSink;
 import io.walnut.node.simulation.BrokenRule;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ReadCheck;

@@ -4,13 +4,13 @@ import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
-import io.walnut.node.service.state.AppendReceipt;
+import io.walnut.node.service.append.NewBatch;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.Consistency;
-import io.walnut.node.service.append.NewBatch;
-import io.walnut.node.service.read.ReadSpec;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.read.ReadSpec;
+import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.simulation.BrokenRule;
 import io.walnut.node.simulation.SimulatedEnvironment;
 import io.walnut.simulation.cluster.SimulatedNode;

@@ -2,18 +2,18 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.call.Consistency;
-import io.walnut.node.service.log.LogOffset;
 import io.walnut.node.service.append.NewBatch;
-import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogOffset;
+import io.walnut.node.service.log.OffsetSpec;
 import io.walnut.node.service.log.TopicName;
-import io.walnut.node.service.topic.TopicOperations;
 import io.walnut.node.service.log.TopicPosition;
-import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.node.service.read.TopicScan;
+import io.walnut.node.service.topic.TopicOperations;
+import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;

@@ -2,8 +2,8 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.queue.JobOperations;
 import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.queue.JobOperations;
 import io.walnut.node.service.queue.QueueOperations;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.command.Settlement;

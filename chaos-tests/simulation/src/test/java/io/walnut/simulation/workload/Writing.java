@@ -2,11 +2,11 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.append.AppendSequence;
 import io.walnut.node.service.append.NewBatch;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.WrittenRecord;

@@ -125,8 +125,8 @@ final class BackupState implements AutoCloseable {
         long lsn = index();
         for (TransactionInfo known : state().transactions().all()) {
             if (known.status() == TransactionInfo.Status.OPEN) {
-                ByteBuffer _ =
-                        replicated.apply(++lsn, new Command.EndTransaction(0, known.id(), known.producer(), false).encode());
+                ByteBuffer _ = replicated.apply(
+                        ++lsn, new Command.EndTransaction(0, known.id(), known.producer(), false).encode());
             }
         }
         archived = new ArchiveReader(packs, CACHE_BYTES, READ_TIMEOUT, Environment.system());

@@ -18,7 +18,6 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.QueueInfo;
-import io.walnut.wal.logs.machine.Queues;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Duration;
@@ -78,7 +77,8 @@ final class LogRestore {
             offset = page.nextOffset();
         }
         source.cursors()
-                .forEach((cursor, position) -> backup.state().queues()
+                .forEach((cursor, position) -> backup.state()
+                        .queues()
                         .info(log.id(), cursor, 0)
                         .ifPresentOrElse(
                                 queue -> restoreQueue(target, cursor, queue),

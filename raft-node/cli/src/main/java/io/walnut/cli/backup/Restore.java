@@ -128,7 +128,11 @@ public final class Restore implements AutoCloseable {
                     if (search && before < ids.size() && !restored.replayUntilDeleted(read(before), found.get())) {
                         throw new IOException("log '" + log + "' was deleted later than index " + restored.index()
                                 + ", but no backup has the entries in between, so its last records may be missing. Nothing was restored; to restore the log up to offset "
-                                + restored.state().logs().describe(log).orElseThrow().endOffset() + ", add --to-index "
+                                + restored.state()
+                                        .logs()
+                                        .describe(log)
+                                        .orElseThrow()
+                                        .endOffset() + ", add --to-index "
                                 + restored.index());
                     }
                     restored.finish();

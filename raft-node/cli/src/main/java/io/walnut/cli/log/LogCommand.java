@@ -319,8 +319,13 @@ public final class LogCommand implements Runnable {
         protected void run(Walnut walnut) throws IOException {
             UsageErrors.require(client.spec, "EPOCH", epoch, 1);
             LogInfo fenced = walnut.fence(log, epoch);
-            client.output.print(
-                    terminal, fenced.name().equals(log) ? LogRows.row(fenced) : topicRow(walnut.partitioned(log)));
+            if (fenced.name().equals(log)) {
+                client.output.print(terminal, LogRows.row(fenced));
+            } else {
+                Map<String, @Nullable Object> row = topicRow(walnut.partitioned(log));
+                row.put("writer_epoch", epoch);
+                client.output.print(terminal, row);
+            }
         }
     }
 

@@ -86,7 +86,8 @@ class RestoreTest {
 
         try (Restore restore = new Restore(archive, archive.ids(), 4, null);
                 BackupState restored = restore.stateWith("a", false, false, directory)) {
-            RecordPage page = restored.read(restored.state().logs().describe("a").orElseThrow(), 0);
+            RecordPage page =
+                    restored.read(restored.state().logs().describe("a").orElseThrow(), 0);
             assertThat(page.runs()).extracting(RecordPage.Run::baseOffset).containsExactly(1L);
             assertThat(page.nextOffset()).isEqualTo(3);
         }
@@ -114,7 +115,8 @@ class RestoreTest {
 
         try (Restore restore = new Restore(archive, archive.ids(), 3, null);
                 BackupState restored = restore.stateWith("a", false, false, directory)) {
-            assertThat(restored.read(restored.state().logs().describe("a").orElseThrow(), 0).runs())
+            assertThat(restored.read(restored.state().logs().describe("a").orElseThrow(), 0)
+                            .runs())
                     .hasSize(1);
 
             RaftOptions options = options(directory);

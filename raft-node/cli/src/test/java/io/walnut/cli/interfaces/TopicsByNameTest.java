@@ -16,6 +16,7 @@ import io.walnut.client.OffsetSelector;
 import io.walnut.client.PartitionedLog;
 import io.walnut.client.QueueSettings;
 import io.walnut.client.Record;
+import io.walnut.client.StoredRecord;
 import io.walnut.client.TopicReader;
 import io.walnut.client.TopicRecord;
 import io.walnut.client.Walnut;
@@ -28,6 +29,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -209,5 +211,33 @@ class TopicsByNameTest {
         }
         queue.delete();
         assertThat(topic.describe().lag()).isEmpty();
+    }
+
+    @Test
+    void logsWithAGapAreNotDeclaredATopic() throws Exception {
+        List.of("gap/0", "gap/1", "gap/3").forEach(walnut::createLog);
+        PartitionedLog logs = walnut.partitioned("gap");
+
+        assertThatThrownBy(() -> logs.declare(true)).hasMessageContaining("there is a log 'gap/3', but no log 'gap/2'");
+        assertThatThrownBy(() -> logs.grow(3)).hasMessageContaining("'gap/3' already exists, and follows a gap");
+
+        walnut.createLog("gap/2");
+        logs.declare(true);
+        assertThat(logs.describe().logs()).hasSize(4);
+        assertThat(ports.rest("logs/gap").path("declared").asBoolean()).isTrue();
+    }
+
+    @Test
+    void aConditionThatNamesNoPartitionOfTheTopicIsInvalid() {
+        PartitionedLog topic = create("named", 2, COMPACTED);
+        topic.append(put("a", "v"));
+        byte[] key = "a".getBytes(UTF_8);
+        StoredRecord seen = topic.get(key).orElseThrow().record();
+
+        for (String log : List.of("0", "named", "other/0")) {
+            AppendCondition condition = AppendCondition.keyUnchanged(key, Optional.of(new TopicRecord(log, seen)));
+            assertThatThrownBy(() -> topic.append(condition, put("a", "w")))
+                    .hasMessageContaining("expected the full name of the log");
+        }
     }
 }

@@ -1,7 +1,7 @@
 package io.walnut.node.kafka;
 
-import static com.tngtech.archunit.core.domain.properties.CanBeAnnotated.Predicates.annotatedWith;
 import static com.tngtech.archunit.core.domain.JavaAccess.Predicates.target;
+import static com.tngtech.archunit.core.domain.properties.CanBeAnnotated.Predicates.annotatedWith;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
@@ -52,5 +52,4 @@ class ArchitectureTest {
             .resideOutsideOfPackage("io.walnut.node.service..")
             .should()
             .accessTargetWhere(target(annotatedWith(ServiceInternal.class)));
-
 }

@@ -2,8 +2,8 @@ package io.walnut.node.http.api;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.walnut.node.batch.RecordPage;
-import io.walnut.node.service.read.ReadSink;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.read.ReadSink;
 import io.walnut.node.service.read.TopicScan;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.record.BatchView;

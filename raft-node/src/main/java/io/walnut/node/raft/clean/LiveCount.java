@@ -1,9 +1,9 @@
 package io.walnut.node.raft.clean;
 
-import io.walnut.wal.logs.machine.Batches;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.Batches;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.util.List;
 import java.util.NavigableMap;

@@ -214,7 +214,9 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     @Override
     public long neededLsn() {
         CompletableFuture<LogStateMachine> current = latest;
-        return current.state() == Future.State.SUCCESS ? current.resultNow().batches().neededLsn() : 0;
+        return current.state() == Future.State.SUCCESS
+                ? current.resultNow().batches().neededLsn()
+                : 0;
     }
 
     @Override

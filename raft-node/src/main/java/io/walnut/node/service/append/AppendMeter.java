@@ -1,10 +1,9 @@
 package io.walnut.node.service.append;
 
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.call.CallRunner;
-
 import com.codahale.metrics.Timer;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.service.call.CallRunner;
+import io.walnut.node.service.call.ServiceException;
 
 /** Feeds the metrics of appends for the operations that write a command of their own and wait for it. Thread-safe. */
 public record AppendMeter(NodeMetrics metrics) {

@@ -1,19 +1,5 @@
 package io.walnut.node.service.append;
 
-import io.walnut.node.service.call.ServiceInternal;
-import io.walnut.node.service.call.BoundedWait;
-import io.walnut.node.service.call.Quotas;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.call.ArgumentChecks;
-import io.walnut.node.service.state.AppendReceipt;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.coordinator.ShareQueues;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.LogLeader;
-import io.walnut.node.service.call.CallRunner;
-
 import com.codahale.metrics.Timer;
 import io.walnut.node.append.AppendRefusedException;
 import io.walnut.node.batch.BatchCompression;
@@ -23,6 +9,19 @@ import io.walnut.node.metrics.Metric;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.metrics.TracedAppend;
 import io.walnut.node.metrics.WorkerDeadLetters;
+import io.walnut.node.service.call.ArgumentChecks;
+import io.walnut.node.service.call.BoundedWait;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.CallRunner;
+import io.walnut.node.service.call.Quotas;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceInternal;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.coordinator.ShareQueues;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.state.AppendReceipt;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
@@ -69,8 +68,10 @@ public final class AppendOperations {
     private final ShareQueues shares;
     private final BoundedWait wait;
     private final Quotas quotas;
+
     @ServiceInternal
     public final KeyLookups keys;
+
     private final NodeConfig.Limits limits;
     private final int largestBatchBytes;
     private final long timeoutNanos;

@@ -1,11 +1,10 @@
 package io.walnut.node.service.append;
 
-import io.walnut.node.service.call.Quotas;
 import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.AppendReceipt;
-import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.call.Quotas;
 import io.walnut.node.service.call.ServiceException;
-
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.task.Environment;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;

@@ -1,11 +1,10 @@
 package io.walnut.node.service.append;
 
-import io.walnut.node.service.call.ServiceException;
-
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.RecordTimes;

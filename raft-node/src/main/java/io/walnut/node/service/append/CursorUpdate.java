@@ -1,8 +1,7 @@
 package io.walnut.node.service.append;
 
-import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ArgumentChecks;
-
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.Command;
 import java.util.OptionalLong;
@@ -16,10 +15,10 @@ import java.util.OptionalLong;
  */
 public record CursorUpdate(
         String log, String cursor, long offset, OptionalLong expectedOffset, long leaseEpoch, boolean deadLetter) {
-        /** The encoded size of a cursor move, without the name of the cursor. */
+    /** The encoded size of a cursor move, without the name of the cursor. */
     public static final int MOVE_BYTES = 34;
 
-public CursorUpdate(String log, String cursor, long offset, OptionalLong expectedOffset, long leaseEpoch) {
+    public CursorUpdate(String log, String cursor, long offset, OptionalLong expectedOffset, long leaseEpoch) {
         this(log, cursor, offset, expectedOffset, leaseEpoch, false);
     }
 

@@ -1,20 +1,19 @@
 package io.walnut.node.service.append;
 
-import io.walnut.node.service.call.BoundedWait;
-import io.walnut.node.service.call.Quotas;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.Consistency;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.LogLeader;
-
 import com.google.common.collect.Lists;
 import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.service.call.BoundedWait;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.Quotas;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.RecordTimes;

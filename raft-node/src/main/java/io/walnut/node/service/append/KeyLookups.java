@@ -1,19 +1,19 @@
 package io.walnut.node.service.append;
 
-import io.walnut.node.service.call.BoundedWait;
-import io.walnut.node.service.log.LogCatalog;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.call.ArgumentChecks;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.LogLeader;
-
 import io.walnut.node.keys.IdempotencyLog;
 import io.walnut.node.keys.KeyPartitions;
+import io.walnut.node.service.call.ArgumentChecks;
+import io.walnut.node.service.call.BoundedWait;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogCatalog;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
@@ -70,10 +70,6 @@ public final class KeyLookups {
         this.topics = new TopicKeys(replica);
         this.batchBytes = batchBytes;
     }
-
-
-
-
 
     /** Returns the checks for a batch. Blocks only if it has {@link NewBatch#keys}. */
     KeyChecks checks(CallContext call, NewBatch batch, ByteBuffer records, LogInfo log, LogPolicy policy)
@@ -149,6 +145,19 @@ public final class KeyLookups {
     /** A condition with the result of its lookup, as in {@link KeyChecks.OfTopic}. */
     private record Found(KeyChecks.Condition condition, long logId, boolean elsewhere) {}
 
+    private static void checkKeyLog(LogInfo log, @Nullable String keyLog) throws ServiceException {
+        boolean numbered = LogName.partitionNumber(log.name()) >= 0;
+        if (keyLog != null
+                && !keyLog.equals(log.name())
+                && !(numbered
+                        && LogName.partitionNumber(keyLog) >= 0
+                        && LogName.parent(keyLog).equals(LogName.parent(log.name())))) {
+            ArgumentChecks.checkLogName(keyLog);
+            throw ServiceException.invalid("the key is expected in '" + keyLog
+                    + "'; expected the full name of the log in which a get has found it, such as '" + log.name() + "'");
+        }
+    }
+
     private Found find(CallContext call, LogInfo log, @Nullable TopicInfo topic, ByteBuffer key, NewBatch.Keys keys)
             throws ServiceException {
         LogLookup.requireCompacted(replica, log);
@@ -156,6 +165,7 @@ public final class KeyLookups {
         if (expected != KeyChecks.ABSENT) {
             ArgumentChecks.checkOffset(expected);
         }
+        checkKeyLog(log, keys.keyLog());
         leader.requireStateVersion(StateVersion.KEY_CHECKS);
         List<LogInfo> logs = new ArrayList<>(topic == null ? List.of(log) : List.of());
         if (topic != null) {

@@ -1,8 +1,7 @@
 package io.walnut.node.service.append;
 
-import io.walnut.node.service.call.ServiceException;
-
 import io.walnut.node.batch.PlainBatch;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.command.Command;

@@ -1,12 +1,11 @@
 package io.walnut.node.service.append;
 
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.LogLookup;
-
 import com.google.common.cache.CacheBuilder;
 import io.walnut.node.keys.KeyPartitions;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.TopicInfo;
 import io.walnut.wal.logs.command.LogSeries;
@@ -85,7 +84,8 @@ public final class TopicKeys {
         }
     }
 
-    public Optional<Write> write(TopicInfo topic, int partition, ByteBuffer key, long deadlineNanos) throws ServiceException {
+    public Optional<Write> write(TopicInfo topic, int partition, ByteBuffer key, long deadlineNanos)
+            throws ServiceException {
         if (replica.environment().nanoTime() - deadlineNanos > 0 && topic.partitions() > 1) {
             throw ServiceException.unavailable("the search for keys in the " + topic.partitions() + " partitions of '"
                     + topic.name() + "' takes too long; try again, with fewer deletes at once if there are any");

@@ -1,6 +1,5 @@
 package io.walnut.node.service.call;
 
-
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.QueueSettings;
 import java.util.Optional;

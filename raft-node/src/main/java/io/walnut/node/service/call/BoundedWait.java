@@ -1,6 +1,5 @@
 package io.walnut.node.service.call;
 
-
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.task.Environment;
 import java.time.Duration;

@@ -1,6 +1,5 @@
 package io.walnut.node.service.call;
 
-
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.AuditLog;
 import io.walnut.node.security.Caller;

@@ -1,6 +1,5 @@
 package io.walnut.node.service.call;
 
-
 import java.util.List;
 
 /** Runs an operation under the rules that all operations except appends share: permission, request quota and audit. */

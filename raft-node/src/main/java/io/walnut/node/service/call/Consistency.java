@@ -1,6 +1,5 @@
 package io.walnut.node.service.call;
 
-
 /** How current the view of this node must be for a read. */
 public enum Consistency {
     /** Includes everything that was acknowledged before the call. Asks the leader. */

@@ -1,6 +1,5 @@
 package io.walnut.node.service.call;
 
-
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.rate.RateLimiter;
@@ -41,7 +40,8 @@ public final class Quotas {
 
     private record Charge(RateLimiter quota, Object user, String name, long perSecond, long amount, String unit) {}
 
-    public Quotas(NodeConfig.ClientQuota limits, long catchUpBytesPerSecond, NodeMetrics metrics, Environment environment) {
+    public Quotas(
+            NodeConfig.ClientQuota limits, long catchUpBytesPerSecond, NodeMetrics metrics, Environment environment) {
         this.environment = environment;
         this.requests = new RateLimiter(environment::nanoTime);
         this.bytes = new RateLimiter(environment::nanoTime);

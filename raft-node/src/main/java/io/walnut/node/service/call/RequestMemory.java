@@ -1,6 +1,5 @@
 package io.walnut.node.service.call;
 
-
 import io.walnut.node.heap.HeapBudget;
 import io.walnut.node.task.Environment;
 import java.time.Duration;

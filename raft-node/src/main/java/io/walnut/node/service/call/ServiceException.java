@@ -1,6 +1,5 @@
 package io.walnut.node.service.call;
 
-
 import io.walnut.node.append.AppendRefusedException;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.read.ArchiveUnavailableException;

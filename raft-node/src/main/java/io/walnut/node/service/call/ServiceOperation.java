@@ -1,6 +1,5 @@
 package io.walnut.node.service.call;
 
-
 import io.walnut.node.security.Permission;
 import io.walnut.node.security.Scope;
 

@@ -1,6 +1,5 @@
 package io.walnut.node.service.cluster;
 
-
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.MemberReports;
 import io.walnut.node.raft.RaftGroupNode;
@@ -9,8 +8,8 @@ import io.walnut.node.raft.SegmentMap;
 import io.walnut.node.raft.clean.SpaceUse;
 import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.members.Member;
-import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.task.Environment;

@@ -1,6 +1,5 @@
 package io.walnut.node.service.cluster;
 
-
 import io.walnut.node.raft.LeaderRequests;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.security.AccessControl;

@@ -1,6 +1,5 @@
 package io.walnut.node.service.cluster;
 
-
 import io.walnut.node.raft.RaftMember;
 
 /** Tells a protocol whether another node can have served its clients meanwhile. No method blocks. Thread-safe. */

@@ -1,6 +1,5 @@
 package io.walnut.node.service.cluster;
 
-
 import io.walnut.wal.logs.machine.LargestLogs;
 import java.util.List;
 import java.util.function.Predicate;

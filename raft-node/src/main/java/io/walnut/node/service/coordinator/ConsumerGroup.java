@@ -1,6 +1,5 @@
 package io.walnut.node.service.coordinator;
 
-
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.TopicState;
 import java.util.List;

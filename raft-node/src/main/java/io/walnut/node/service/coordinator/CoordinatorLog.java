@@ -1,14 +1,13 @@
 package io.walnut.node.service.coordinator;
 
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.LogLeader;
-import io.walnut.node.service.state.AppendReceipt;
-import io.walnut.node.service.state.LogReplica;
-
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.state.AppendReceipt;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerEpoch;
@@ -116,7 +115,8 @@ public final class CoordinatorLog {
     /** Like {@link #append}, but as part of a producer's open transaction. The producer's previous batch must have completed. */
     public CompletableFuture<AppendReceipt> appendInTransaction(BatchWriter batch, ProducerEpoch producer)
             throws ServiceException {
-        long sequence = replica.producers().position(inherited.id(), producer.producerId())
+        long sequence = replica.producers()
+                .position(inherited.id(), producer.producerId())
                 .filter(position -> position.epoch() == producer.epoch())
                 .map(position -> position.nextSequence())
                 .orElse(0L);

@@ -1,10 +1,9 @@
 package io.walnut.node.service.coordinator;
 
+import io.walnut.node.config.NodeConfig;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
-
-import io.walnut.node.config.NodeConfig;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;

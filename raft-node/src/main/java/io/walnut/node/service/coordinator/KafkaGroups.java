@@ -1,8 +1,7 @@
 package io.walnut.node.service.coordinator;
 
-import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.CallContext;
-
+import io.walnut.node.service.call.ServiceException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

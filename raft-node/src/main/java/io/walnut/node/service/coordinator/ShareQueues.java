@@ -1,13 +1,12 @@
 package io.walnut.node.service.coordinator;
 
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.LogLeader;
-import io.walnut.node.service.call.ServiceOperation;
-
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import io.walnut.node.security.Scope;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.state.LogLeader;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;

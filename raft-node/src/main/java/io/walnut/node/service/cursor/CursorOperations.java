@@ -1,26 +1,25 @@
 package io.walnut.node.service.cursor;
 
-import io.walnut.node.service.call.ServiceInternal;
-import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.append.CursorUpdate;
 import io.walnut.node.service.call.ArgumentChecks;
-import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.coordinator.ShareQueues;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.coordinator.ConsumerGroup;
-import io.walnut.node.service.log.TopicNames;
-import io.walnut.node.service.topic.TopicOperations;
-import io.walnut.node.service.log.TopicPosition;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.log.LogOffset;
-import io.walnut.node.service.append.CursorUpdate;
-import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.call.CallRunner;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceInternal;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.coordinator.ConsumerGroup;
+import io.walnut.node.service.coordinator.ShareQueues;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.log.LogOffset;
+import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.log.TopicNames;
+import io.walnut.node.service.log.TopicPosition;
 import io.walnut.node.service.state.LogLeader;
-import io.walnut.node.service.call.CallRunner;
-
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.topic.TopicOperations;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
@@ -38,8 +37,6 @@ import java.util.stream.IntStream;
 /** Moves, removes and leases cursors. A {@code logId} of {@link Command#ANY_LOG} matches every log of the name. Thread-safe. */
 public final class CursorOperations {
     private static final int MAX_OWNER_BYTES = 255;
-
-
 
     private final LogReplica replica;
     private final LogLeader leader;
@@ -225,7 +222,7 @@ public final class CursorOperations {
                 + "'; remove it from the topic instead of '" + log + "'");
     }
 
-    /** Atomic for a stored topic, and for as many other logs as a {@link TopicScan} reads, unless {@code limits.entry-size} is very small. */
+    /** Atomic for a stored topic, and for as many other logs as a {@code TopicScan} reads, unless {@code limits.entry-size} is very small. */
     private void applyAll(CallContext call, ServiceOperation onGroup, String cursor, List<LogOffset> targets)
             throws ServiceException {
         ArgumentChecks.checkCursorName(cursor);
@@ -244,7 +241,8 @@ public final class CursorOperations {
                     false);
             return;
         }
-        int perEntry = Math.clamp(entryBytes / (CursorUpdate.MOVE_BYTES + cursor.length()), 1, TopicPosition.MAX_PARTITIONS);
+        int perEntry =
+                Math.clamp(entryBytes / (CursorUpdate.MOVE_BYTES + cursor.length()), 1, TopicPosition.MAX_PARTITIONS);
         for (int done = 0; done < targets.size(); done += perEntry) {
             List<Command.CursorMove> moves = targets.subList(done, Math.min(targets.size(), done + perEntry)).stream()
                     .map(each -> new Command.CursorMove(

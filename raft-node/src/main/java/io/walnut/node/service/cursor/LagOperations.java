@@ -1,13 +1,12 @@
 package io.walnut.node.service.cursor;
 
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.call.CallRunner;
-
 import io.walnut.node.lag.LagMonitor;
 import io.walnut.node.lag.LagReport;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.CallRunner;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
 import java.time.InstantSource;
 import java.util.Optional;

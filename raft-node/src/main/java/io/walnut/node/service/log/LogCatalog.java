@@ -1,17 +1,16 @@
 package io.walnut.node.service.log;
 
-import io.walnut.node.service.call.ServiceInternal;
-import io.walnut.node.service.call.BoundedWait;
-import io.walnut.node.service.call.Quotas;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.coordinator.ConsumerGroup;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.LogLeader;
-import io.walnut.node.service.call.CallRunner;
-
 import io.walnut.node.security.Scope;
+import io.walnut.node.service.call.BoundedWait;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.CallRunner;
+import io.walnut.node.service.call.Quotas;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceInternal;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.coordinator.ConsumerGroup;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;

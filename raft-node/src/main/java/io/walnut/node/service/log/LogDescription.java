@@ -1,6 +1,5 @@
 package io.walnut.node.service.log;
 
-
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;

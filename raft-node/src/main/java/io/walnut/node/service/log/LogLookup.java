@@ -1,17 +1,16 @@
 package io.walnut.node.service.log;
 
+import io.walnut.node.read.ArchiveUnavailableException;
+import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.call.ArgumentChecks;
-import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.call.Consistency;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.call.RequestMemory;
-
-import io.walnut.node.read.ArchiveUnavailableException;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
@@ -73,7 +72,7 @@ public final class LogLookup {
     /** Returns when this node's view is at least at a token, and at most {@code limitMs} behind, unless that is 0. Asks the leader only if it may not be. */
     public void require(CallContext call, long token, long limitMs) throws ServiceException {
         Moment last = confirmed;
-        
+
         if (Long.compareUnsigned(token, Math.max(0, replica.appliedIndex())) > 0) {
             catchUp(call, "has not reached token " + Long.toUnsignedString(token));
             if (Long.compareUnsigned(token, replica.appliedIndex()) > 0) {
@@ -199,7 +198,6 @@ public final class LogLookup {
                             + "' is not compacted by key, so its keys are not indexed; turn that setting on (which removes all but the newest record of each key), or read the log with a filter for the key");
         }
     }
-
 
     /**
      * Throws unless the caller can have read the records below an offset. The state checks only the end of the log, which the records of an

@@ -1,6 +1,5 @@
 package io.walnut.node.service.log;
 
-
 import io.walnut.wal.logs.LogInfo;
 
 /** An offset in a log. */

@@ -1,20 +1,19 @@
 package io.walnut.node.service.log;
 
-import io.walnut.node.service.call.ServiceInternal;
-import io.walnut.node.service.call.BoundedWait;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.call.ArgumentChecks;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.Consistency;
-import io.walnut.node.service.state.CreatedLog;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.LogLeader;
-import io.walnut.node.service.call.CallRunner;
-
 import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.security.Scope;
+import io.walnut.node.service.call.ArgumentChecks;
+import io.walnut.node.service.call.BoundedWait;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.CallRunner;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.call.ServiceInternal;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.state.CreatedLog;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;

@@ -1,6 +1,5 @@
 package io.walnut.node.service.log;
 
-
 /** Selects an offset in a log, or in each partition of a topic. */
 public sealed interface OffsetSpec {
     OffsetSpec START = new Last(Long.MAX_VALUE);

@@ -1,11 +1,10 @@
 package io.walnut.node.service.log;
 
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.call.CallRunner;
-import io.walnut.node.service.state.LogReplica;
-
 import io.walnut.node.security.Caller;
 import io.walnut.node.security.Permission;
+import io.walnut.node.service.call.CallRunner;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.HashMap;
@@ -143,7 +142,7 @@ public final class PartitionGuard {
         if (number < last || (number == last && last > 0 && !force)) {
             throw ServiceException.refused("log '" + name + "' is a partition of '" + topic
                     + "', whose clients would then miss records; trim it instead, or delete the whole topic with 'walnut log rm "
-                    + topic + " --partitions'. Only the last partition can be deleted on its own, with --force");
+                    + topic + "'. Only the last partition can be deleted on its own, with --force");
         }
     }
 

@@ -1,7 +1,6 @@
 package io.walnut.node.service.log;
 
 import io.walnut.node.service.state.LogReplica;
-
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
@@ -48,11 +47,14 @@ public final class SettingValues {
     public record OfTopic(Map<Setting, Long> values, Set<Setting> differing) {}
 
     static OfTopic of(LogReplica replica, LogSeries series) {
-        Map<Setting, Long> values = of(replica.logs().settings(series.firstLogId()), replica.logs().policy(series.firstLogId()));
+        Map<Setting, Long> values =
+                of(replica.logs().settings(series.firstLogId()), replica.logs().policy(series.firstLogId()));
         Set<Setting> differing = EnumSet.noneOf(Setting.class);
         for (int number = 1; number < series.count(); number++) {
             replica.find(series.logName(number))
-                    .ifPresent(log -> of(replica.logs().settings(log.id()), replica.logs().policy(log.id()))
+                    .ifPresent(log -> of(
+                                    replica.logs().settings(log.id()),
+                                    replica.logs().policy(log.id()))
                             .forEach((setting, value) -> {
                                 long known = values.getOrDefault(setting, 0L);
                                 if (effective(setting, value) != effective(setting, known)) {

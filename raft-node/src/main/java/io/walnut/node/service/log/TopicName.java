@@ -2,7 +2,6 @@ package io.walnut.node.service.log;
 
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceOperation;
-
 import io.walnut.wal.logs.command.Command;
 
 /**

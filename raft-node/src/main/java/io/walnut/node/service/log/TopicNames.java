@@ -1,9 +1,8 @@
 package io.walnut.node.service.log;
 
+import io.walnut.node.security.TopicView;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.state.LogReplica;
-
-import io.walnut.node.security.TopicView;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.Optional;

@@ -1,6 +1,5 @@
 package io.walnut.node.service.log;
 
-
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Matcher;

@@ -1,7 +1,6 @@
 package io.walnut.node.service.log;
 
 import io.walnut.node.service.call.ServiceException;
-
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.StateVersion;

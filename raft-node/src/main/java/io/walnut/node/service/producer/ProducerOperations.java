@@ -1,16 +1,15 @@
 package io.walnut.node.service.producer;
 
-import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.append.NewBatch;
-import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ArgumentChecks;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.call.BoundedWait;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.CallRunner;
-
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.ProducerInfo;
 import io.walnut.wal.logs.ProducerPosition;
@@ -28,7 +27,8 @@ public final class ProducerOperations {
     private final BoundedWait wait;
     private final CallRunner calls;
 
-    public ProducerOperations(LogReplica replica, LogLeader leader, LogLookup lookup, BoundedWait wait, CallRunner calls) {
+    public ProducerOperations(
+            LogReplica replica, LogLeader leader, LogLookup lookup, BoundedWait wait, CallRunner calls) {
         this.replica = replica;
         this.leader = leader;
         this.lookup = lookup;
@@ -87,7 +87,8 @@ public final class ProducerOperations {
         return replica.producers().of(log.id()).stream()
                 .map(info -> new ActiveProducer(
                         info,
-                        replica.transactions().open(log.id(), info.producer().producerId())
+                        replica.transactions()
+                                .open(log.id(), info.producer().producerId())
                                 .filter(open -> open.offsets().size() > 0)
                                 .map(open -> open.offsets().from(0))
                                 .orElse(-1L)))

@@ -1,16 +1,15 @@
 package io.walnut.node.service.producer;
 
+import io.walnut.node.security.Scope;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.call.CallRunner;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.state.LogLeader;
-import io.walnut.node.service.call.CallRunner;
-
-import io.walnut.node.security.Scope;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Result;
@@ -79,13 +78,15 @@ public final class TransactionOperations {
 
     /** Returns whether a producer is the current one of an id and has begun a transaction, as far as this node has applied it. */
     public boolean hasBegun(String id, ProducerEpoch producer) {
-        return replica.transactions().find(id)
+        return replica.transactions()
+                .find(id)
                 .filter(known -> known.producer().equals(producer) && known.status() != TransactionInfo.Status.EMPTY)
                 .isPresent();
     }
 
     private boolean hasProducer(String id, long producerId) {
-        return replica.transactions().find(id)
+        return replica.transactions()
+                .find(id)
                 .filter(known -> known.producer().producerId() == producerId)
                 .isPresent();
     }
@@ -168,7 +169,8 @@ public final class TransactionOperations {
 
     /** Returns whether the open transaction of a producer is pinned, as far as this node has applied it. Does not block. */
     public boolean isPinned(String id, ProducerEpoch producer) {
-        return replica.transactions().find(id)
+        return replica.transactions()
+                .find(id)
                 .filter(known -> known.pinned() && known.producer().equals(producer))
                 .isPresent();
     }
@@ -205,7 +207,8 @@ public final class TransactionOperations {
     }
 
     private boolean isCurrent(String id, ProducerEpoch producer) {
-        return replica.transactions().find(id)
+        return replica.transactions()
+                .find(id)
                 .filter(known -> known.producer().equals(producer))
                 .isPresent();
     }

@@ -1,17 +1,16 @@
 package io.walnut.node.service.queue;
 
-import io.walnut.node.service.log.TopicNames;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.LogLeader;
-import io.walnut.node.service.append.BatchCheck;
-import io.walnut.node.service.append.AppendMeter;
-
 import com.google.common.util.concurrent.RateLimiter;
 import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.service.append.AppendMeter;
+import io.walnut.node.service.append.BatchCheck;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.log.TopicNames;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.JobRange;

@@ -1,8 +1,7 @@
 package io.walnut.node.service.queue;
 
-import io.walnut.node.service.call.ServiceException;
-
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.record.BatchView;

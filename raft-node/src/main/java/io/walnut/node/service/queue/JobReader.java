@@ -1,10 +1,9 @@
 package io.walnut.node.service.queue;
 
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.LogReplica;
-
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.record.BatchView;

@@ -1,8 +1,7 @@
 package io.walnut.node.service.queue;
 
-import io.walnut.node.service.call.ServiceException;
-
 import com.google.common.primitives.Longs;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.text.Printable;
 import java.util.HexFormat;
 import java.util.regex.Matcher;

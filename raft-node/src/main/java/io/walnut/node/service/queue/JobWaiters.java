@@ -1,12 +1,11 @@
 package io.walnut.node.service.queue;
 
-import io.walnut.node.service.state.LogWatch;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.TailWaiters;
 import io.walnut.node.service.call.CallRunner;
-
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.state.LogWatch;
+import io.walnut.node.service.state.TailWaiters;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.QueueSettings;

@@ -1,8 +1,7 @@
 package io.walnut.node.service.queue;
 
-import io.walnut.node.service.call.ServiceException;
-
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.Header;
@@ -14,7 +13,6 @@ import java.util.List;
 /** The headers that describe a dead letter. They are those of the client's {@code DeadLetter}. */
 final class LetterHeaders {
     static final String PREFIX = "walnut-dead-letter-";
-    
 
     private LetterHeaders() {}
 

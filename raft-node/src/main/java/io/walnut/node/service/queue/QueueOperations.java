@@ -1,29 +1,28 @@
 package io.walnut.node.service.queue;
 
-import io.walnut.node.service.call.ServiceInternal;
-import io.walnut.node.service.log.OffsetSpec;
+import com.google.common.collect.Lists;
 import io.walnut.node.service.call.ArgumentChecks;
-import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.coordinator.ShareQueues;
 import io.walnut.node.service.call.BoundedWait;
-import io.walnut.node.service.log.LogOperations;
 import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.cursor.CursorOperations;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.coordinator.ConsumerGroup;
-import io.walnut.node.service.state.CreatedLog;
-import io.walnut.node.service.log.LogCatalog;
-import io.walnut.node.service.log.TopicNames;
-import io.walnut.node.service.topic.TopicOperations;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.log.LogOffset;
-import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.call.CallRunner;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceInternal;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.coordinator.ConsumerGroup;
+import io.walnut.node.service.coordinator.ShareQueues;
+import io.walnut.node.service.cursor.CursorOperations;
+import io.walnut.node.service.log.LogCatalog;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.log.LogOffset;
+import io.walnut.node.service.log.LogOperations;
+import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.log.TopicNames;
+import io.walnut.node.service.state.CreatedLog;
 import io.walnut.node.service.state.LogLeader;
-import io.walnut.node.service.call.CallRunner;
-
-import com.google.common.collect.Lists;
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.topic.TopicOperations;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.QueueInfo;
@@ -262,7 +261,7 @@ public final class QueueOperations {
                             Result.Reason.QUEUE_NOT_FOUND,
                             "only " + having + " of the " + all.size() + " partitions of '" + name
                                     + "' have the queue '" + queue
-                                    + "'; name one of those, or create the queue for the topic",
+                                    + "', which you can name one by one; the topic has no such queue",
                             0,
                             0,
                             0));

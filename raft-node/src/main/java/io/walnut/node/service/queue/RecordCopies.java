@@ -1,19 +1,18 @@
 package io.walnut.node.service.queue;
 
-import io.walnut.node.service.append.NewBatch;
-import io.walnut.node.service.append.CursorUpdate;
-import io.walnut.node.service.append.AppendOperations;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.call.ArgumentChecks;
-import io.walnut.node.service.state.AppendReceipt;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.append.BatchCheck;
-
 import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.service.append.AppendOperations;
+import io.walnut.node.service.append.BatchCheck;
+import io.walnut.node.service.append.CursorUpdate;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.call.ArgumentChecks;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.state.AppendReceipt;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.Command;

@@ -1,6 +1,5 @@
 package io.walnut.node.service.raft;
 
-
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.health.VoterDisks;

@@ -1,6 +1,5 @@
 package io.walnut.node.service.raft;
 
-
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.wal.logs.command.Command;

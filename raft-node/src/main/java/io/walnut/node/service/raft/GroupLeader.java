@@ -1,6 +1,5 @@
 package io.walnut.node.service.raft;
 
-
 import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.append.CommandLog;
 import io.walnut.node.append.CommandRefusedException;
@@ -9,13 +8,13 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.clock.ClusterClock;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.state.CreatedLog;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.call.ServiceException.Code;
-import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
@@ -139,7 +138,9 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
             if (outcome instanceof Result.NotAppended(Result.Rejection why)
                     && why.reason() == Result.Reason.OUT_OF_SEQUENCE
                     && why.expected() == 0
-                    && replica.producers().position(batch.logId(), batch.producerId()).isEmpty()) {
+                    && replica.producers()
+                            .position(batch.logId(), batch.producerId())
+                            .isEmpty()) {
                 throw new CompletionException(ServiceException.unknownProducer(why));
             }
             try {

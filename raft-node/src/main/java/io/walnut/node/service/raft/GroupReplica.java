@@ -1,11 +1,5 @@
 package io.walnut.node.service.raft;
 
-
-import io.walnut.wal.logs.machine.KnownProducers;
-import io.walnut.wal.logs.machine.Keys;
-import io.walnut.wal.logs.machine.Logs;
-import io.walnut.wal.logs.machine.Transactions;
-import io.walnut.wal.logs.machine.Batches;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.keys.KeyIndex;
@@ -15,30 +9,26 @@ import io.walnut.node.raft.RaftMember;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.read.PageReader;
-import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.logs.AccessTable;
-import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.LogPolicy;
-import io.walnut.wal.logs.LogSettings;
-import io.walnut.wal.logs.OpenTransaction;
-import io.walnut.wal.logs.ProducerInfo;
-import io.walnut.wal.logs.ProducerPosition;
-import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Extents;
-import io.walnut.wal.logs.command.FirstAppend;
-import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.Backlogs;
+import io.walnut.wal.logs.machine.Batches;
+import io.walnut.wal.logs.machine.Keys;
+import io.walnut.wal.logs.machine.KnownProducers;
 import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.machine.Logs;
 import io.walnut.wal.logs.machine.Queues;
 import io.walnut.wal.logs.machine.Topics;
+import io.walnut.wal.logs.machine.Transactions;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
@@ -49,7 +39,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
@@ -86,14 +75,6 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     public Optional<LogInfo> find(long logId) {
         return pages.state().logs().describe(logId);
     }
-
-
-
-
-
-
-
-
 
     @Override
     public Optional<LogDetails> details(String name) {
@@ -170,8 +151,6 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
         return find(log.name()).filter(found -> found.id() == log.id());
     }
 
-
-
     @Override
     public Optional<KeyWrite> newestWrite(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException {
         try {
@@ -224,12 +203,6 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
                 "node " + nodeId + " cannot read the keys of log '" + log.name() + "': " + failure.getMessage());
     }
 
-
-
-
-
-
-
     @Override
     public Map<String, CursorState> cursors(String name) {
         return view.cursors(name);
@@ -240,15 +213,27 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
         return pages.state().archive().extents(logId);
     }
 
-    @Override public Logs logs() { return pages.state().logs(); }
+    @Override
+    public Logs logs() {
+        return pages.state().logs();
+    }
 
-@Override public Keys keys() { return pages.state().keys(); }
+    @Override
+    public Keys keys() {
+        return pages.state().keys();
+    }
 
-@Override public KnownProducers producers() { return pages.state().producers(); }
+    @Override
+    public KnownProducers producers() {
+        return pages.state().producers();
+    }
 
-@Override public Transactions transactions() { return pages.state().transactions(); }
+    @Override
+    public Transactions transactions() {
+        return pages.state().transactions();
+    }
 
-@Override
+    @Override
     public Backlogs backlogs() {
         return pages.state().backlogs();
     }
@@ -267,10 +252,6 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
         return new HiddenValues(pages::state, keys, group.environment());
     }
 
-
-
-
-
     @Override
     public long compactedRecords(long logId) {
         return compaction(logId).removed().offsets();
@@ -278,14 +259,18 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
 
     @Override
     public Compaction compaction(long logId) {
-        return pages.state().batches().span(logId, 0, 0)
+        return pages.state()
+                .batches()
+                .span(logId, 0, 0)
                 .map(Batches.Span::compaction)
                 .orElse(Compaction.NONE);
     }
 
     @Override
     public long recordsFrom(LogInfo log, long offset) {
-        return pages.state().batches().span(log.id(), 0, 0)
+        return pages.state()
+                .batches()
+                .span(log.id(), 0, 0)
                 .map(now -> {
                     long from =
                             Math.min(log.endOffset(), Math.max(offset, now.log().startOffset()));
@@ -297,23 +282,15 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
 
     @Override
     public long stableOffset(LogInfo log) {
-        return Math.min(log.endOffset(), pages.state().transactions().stableOffset(log.id()).orElse(Long.MAX_VALUE));
+        return Math.min(
+                log.endOffset(),
+                pages.state().transactions().stableOffset(log.id()).orElse(Long.MAX_VALUE));
     }
-
-
-
-
-
-
 
     @Override
     public AccessTable access() {
         return pages.state().access();
     }
-
-
-
-
 
     @Override
     public int stateVersion() {

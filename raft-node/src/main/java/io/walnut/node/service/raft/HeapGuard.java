@@ -1,6 +1,5 @@
 package io.walnut.node.service.raft;
 
-
 import com.codahale.metrics.Counter;
 import com.google.common.util.concurrent.RateLimiter;
 import io.walnut.node.config.NodeConfig;
@@ -246,7 +245,9 @@ public final class HeapGuard {
     private boolean isOfCoordinator(AppendItem batch) {
         return !batch.transactional()
                 && batch.writerEpoch() != Command.NO_EPOCH
-                && state.get().logs().describe(batch.logId())
+                && state.get()
+                        .logs()
+                        .describe(batch.logId())
                         .filter(log -> log.name().startsWith(ServiceOperation.INTERNAL_PREFIX))
                         .isPresent();
     }

@@ -1,11 +1,10 @@
 package io.walnut.node.service.raft;
 
-
 import com.google.common.collect.Lists;
 import io.walnut.node.raft.RaftMember;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.machine.Queues;

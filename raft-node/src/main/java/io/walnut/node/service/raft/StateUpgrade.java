@@ -1,6 +1,5 @@
 package io.walnut.node.service.raft;
 
-
 import io.walnut.node.raft.RaftMember;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.task.Environment;
@@ -74,7 +73,8 @@ final class StateUpgrade {
     }
 
     private boolean isNewCluster() {
-        return group.logs().version() == 1 && group.logs().pages().state().logs().catalogVersion() == 0;
+        return group.logs().version() == 1
+                && group.logs().pages().state().logs().catalogVersion() == 0;
     }
 
     /** Returns when the state has at least this version. The message of a failure begins with {@code context}. */

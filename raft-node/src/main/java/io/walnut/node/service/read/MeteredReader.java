@@ -1,13 +1,12 @@
 package io.walnut.node.service.read;
 
-import io.walnut.node.service.call.Quotas;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.call.ServiceException;
-
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.Quotas;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;

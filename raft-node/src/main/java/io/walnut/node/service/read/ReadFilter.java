@@ -1,7 +1,6 @@
 package io.walnut.node.service.read;
 
 import io.walnut.node.service.call.ServiceException;
-
 import io.walnut.wal.record.BatchView;
 import java.nio.ByteBuffer;
 import java.util.List;

@@ -1,25 +1,24 @@
 package io.walnut.node.service.read;
 
-import io.walnut.node.service.state.LogWatch;
-import io.walnut.node.service.topic.TopicRouter;
-import io.walnut.node.service.log.LogCatalog;
-import io.walnut.node.service.call.Quotas;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.log.TopicName;
-import io.walnut.node.service.call.Consistency;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.log.LogOffset;
-import io.walnut.node.service.state.TailWaiters;
-import io.walnut.node.service.call.CallRunner;
-
 import com.google.common.primitives.Longs;
 import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.CallRunner;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.Quotas;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogCatalog;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.log.LogOffset;
+import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.state.LogWatch;
+import io.walnut.node.service.state.TailWaiters;
+import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.TopicInfo;
@@ -125,7 +124,7 @@ public final class ReadOperations {
     }
 
     /**
-     * Begins to read a log or a topic at offsets that {@link TopicOperations#offsets} has returned.
+     * Begins to read a log or a topic at offsets that {@code TopicOperations.offsets} has returned.
      *
      * @param filter null for all records
      */

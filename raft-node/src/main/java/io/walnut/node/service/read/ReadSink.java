@@ -1,6 +1,5 @@
 package io.walnut.node.service.read;
 
-
 import io.walnut.node.batch.RecordPage;
 import io.walnut.wal.logs.LogInfo;
 

@@ -1,7 +1,6 @@
 package io.walnut.node.service.read;
 
 import io.walnut.node.service.call.Consistency;
-
 import io.walnut.wal.logs.command.Command;
 import org.jspecify.annotations.Nullable;
 
@@ -24,7 +23,7 @@ public record ReadSpec(
     /**
      * How current this node must be. A field that is 0 demands nothing.
      *
-     * @param token from the {@link AppendReceipt} of an append that the read must see
+     * @param token from the {@code AppendReceipt} of an append that the read must see
      */
     public record MinFreshness(long token, long maxStalenessMs) {}
 }

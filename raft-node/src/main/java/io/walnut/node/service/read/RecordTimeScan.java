@@ -1,13 +1,12 @@
 package io.walnut.node.service.read;
 
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.LogLookup;
-
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.read.ReadOperations.TimedOffset;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.record.BatchView;

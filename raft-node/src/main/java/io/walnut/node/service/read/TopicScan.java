@@ -1,15 +1,14 @@
 package io.walnut.node.service.read;
 
-import io.walnut.node.service.state.LogWatch;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.TopicPosition;
-import io.walnut.node.service.call.Consistency;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.log.LogOffset;
-
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogOffset;
+import io.walnut.node.service.log.TopicPosition;
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.state.LogWatch;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.LogSeries;
 import java.time.Duration;
@@ -30,7 +29,6 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 public final class TopicScan implements AutoCloseable {
-
 
     private final LogReplica replica;
     private final ReadOperations reads;

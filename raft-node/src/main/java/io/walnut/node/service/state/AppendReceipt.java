@@ -1,7 +1,6 @@
 package io.walnut.node.service.state;
 
 import io.walnut.node.service.call.ServiceException;
-
 import io.walnut.wal.logs.Result;
 
 /**
@@ -20,7 +19,8 @@ public record AppendReceipt(long firstOffset, long nextOffset, long timestampMs,
             case Result.NotAppended(Result.Rejection rejection) ->
                 throw rejection.reason() == Result.Reason.OFFSET_MISMATCH
                         ? ServiceException.offsetMismatch(
-                                withReadableEnd(rejection, logId, replica), replica.logs().writerEpoch(logId))
+                                withReadableEnd(rejection, logId, replica),
+                                replica.logs().writerEpoch(logId))
                         : ServiceException.rejected(rejection);
         };
     }

@@ -1,6 +1,5 @@
 package io.walnut.node.service.state;
 
-
 import io.walnut.wal.logs.LogInfo;
 
 /** A log, and whether this request created it. */

@@ -1,7 +1,6 @@
 package io.walnut.node.service.state;
 
 import io.walnut.node.service.call.ServiceException;
-
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
@@ -49,7 +48,7 @@ public interface LogLeader {
         return create(name, settings, ifAbsent, 0);
     }
 
-    /** Creates a log, and lets every member remember the {@linkplain LogReplica#creationRequest id of the request}. */
+    /** Creates a log, and lets every member remember the id of the request. */
     CompletableFuture<CreatedLog> create(String name, Map<Setting, Long> settings, boolean ifAbsent, long requestId);
 
     /** Changes or deletes a log, even if the disks are full. Returns it as it is after the change, or was before it was deleted. */

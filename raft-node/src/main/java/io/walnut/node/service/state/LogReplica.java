@@ -1,40 +1,29 @@
 package io.walnut.node.service.state;
 
-import io.walnut.node.service.call.ServiceException;
-
-import io.walnut.wal.logs.machine.KnownProducers;
-import io.walnut.wal.logs.machine.Logs;
-import io.walnut.wal.logs.machine.Transactions;
-import io.walnut.wal.logs.machine.Keys;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyIndex;
 import io.walnut.node.keys.WriteOrder;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.AccessTable;
-import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.LogPolicy;
-import io.walnut.wal.logs.LogSettings;
-import io.walnut.wal.logs.OpenTransaction;
-import io.walnut.wal.logs.ProducerInfo;
-import io.walnut.wal.logs.ProducerPosition;
-import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Extents;
-import io.walnut.wal.logs.command.FirstAppend;
-import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.machine.Backlogs;
+import io.walnut.wal.logs.machine.Keys;
+import io.walnut.wal.logs.machine.KnownProducers;
 import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.machine.Logs;
 import io.walnut.wal.logs.machine.Queues;
 import io.walnut.wal.logs.machine.Topics;
+import io.walnut.wal.logs.machine.Transactions;
 import io.walnut.wal.logs.state.CursorState;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -51,8 +40,6 @@ public interface LogReplica {
 
     /** Returns the log, or empty if this node knows no log with that id. */
     Optional<LogInfo> find(long logId);
-
-
 
     /** Returns the same as {@link #find}, with details that take longer to compute. */
     Optional<LogDetails> details(String name);
@@ -78,8 +65,6 @@ public interface LogReplica {
      */
     RecordPage read(LogInfo log, PageReader.Query query, Consumer<Runnable> release) throws ServiceException;
 
-
-
     /** The newest record of a key. It is not {@code live} if it deletes the key, or has outlived its time to live. */
     record KeyWrite(RecordPage.Run record, boolean live, WriteOrder order) {}
 
@@ -94,12 +79,6 @@ public interface LogReplica {
 
     /** See {@link KeyIndex#mayHaveUnstableRecord}. */
     boolean mayHaveUnstableRecord(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException;
-
-
-
-
-
-
 
     /** Returns the cursors of a log, sorted by name. */
     Map<String, CursorState> cursors(String name);
@@ -117,22 +96,9 @@ public interface LogReplica {
 
     Backlogs backlogs();
 
-
     Queues queues();
 
-
     Topics topics();
-
-
-
-
-
-
-
-
-
-
-
 
     /** Returns the number of records between the start and the end of a log that compactions and aborts have removed. */
     long compactedRecords(long logId);
@@ -146,18 +112,8 @@ public interface LogReplica {
     /** Returns the {@linkplain Transactions#stableOffset stable offset} of a log, but at most the end that {@code log} shows. */
     long stableOffset(LogInfo log);
 
-
-
-
-
-
-
     /** Returns the users and ACLs. Do not keep the table, because a snapshot may replace it. */
     AccessTable access();
-
-
-
-
 
     /** Returns the version of the state, which says which commands every node knows. */
     int stateVersion();

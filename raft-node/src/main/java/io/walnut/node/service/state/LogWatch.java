@@ -1,7 +1,6 @@
 package io.walnut.node.service.state;
 
 import io.walnut.node.service.call.ServiceException;
-
 import java.time.Duration;
 import java.util.List;
 

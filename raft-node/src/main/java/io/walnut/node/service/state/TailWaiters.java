@@ -1,7 +1,6 @@
 package io.walnut.node.service.state;
 
 import io.walnut.node.service.call.ServiceException;
-
 import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.machine.LogStateMachine;

@@ -1,7 +1,6 @@
 package io.walnut.node.service.topic;
 
 import io.walnut.node.service.call.ServiceException;
-
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.MalformedRecordException;
 import java.nio.ByteBuffer;

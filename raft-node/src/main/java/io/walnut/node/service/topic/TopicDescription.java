@@ -2,7 +2,6 @@ package io.walnut.node.service.topic;
 
 import io.walnut.node.service.log.SettingValues;
 import io.walnut.node.service.log.WebHook;
-
 import io.walnut.wal.logs.LogInfo;
 import java.util.List;
 import java.util.SortedMap;

@@ -1,25 +1,25 @@
 package io.walnut.node.service.topic;
 
-import io.walnut.node.service.log.LogCatalog;
-import io.walnut.node.service.log.OffsetSpec;
-import io.walnut.node.service.log.LogOperations;
-import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ArgumentChecks;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.log.PartitionGuard;
-import io.walnut.node.service.log.LogOffset;
-import io.walnut.node.service.log.TopicPosition;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.Consistency;
-import io.walnut.node.service.log.TopicName;
-import io.walnut.node.service.log.WebHook;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.CallRunner;
-
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogCatalog;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.log.LogOffset;
+import io.walnut.node.service.log.LogOperations;
+import io.walnut.node.service.log.OffsetSpec;
+import io.walnut.node.service.log.PartitionGuard;
+import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.log.TopicPosition;
+import io.walnut.node.service.log.WebHook;
+import io.walnut.node.service.state.LogLeader;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TopicInfo;
@@ -41,7 +41,7 @@ import java.util.stream.IntStream;
 
 /**
  * Manages topics. Unless a method says otherwise, it also takes the name of a single log, and needs its permission on every partition.
- * {@link TopicRouter} appends and gets records, and {@link TopicScan} reads them. Thread-safe.
+ * {@link TopicRouter} appends and gets records, and {@code TopicScan} reads them. Thread-safe.
  */
 public final class TopicOperations {
     private static final int LOGS_PER_PAGE = 5_000;
@@ -123,8 +123,9 @@ public final class TopicOperations {
                             seesPartitions ? catalog.names().count(name) : 0,
                             seesPartitions
                                     && catalog.find(first(name))
-                                            .filter(log ->
-                                                    replica.logs().policy(log.id()).compactByKey())
+                                            .filter(log -> replica.logs()
+                                                    .policy(log.id())
+                                                    .compactByKey())
                                             .isPresent()))
                     .filter(found -> found.log().isPresent() || found.partitions() > 0);
             Optional<Resolved> found = applied.get();
@@ -246,8 +247,12 @@ public final class TopicOperations {
                 seesTopic ? ServiceOperation.DESCRIBE : ServiceOperation.CREATE,
                 new TopicName(name.name(), true, name.firstLogId()));
         if (series.count() == 0) {
-            throw ServiceException.refused("'" + name.name()
-                    + "' is a single log, and cannot get partitions; create a topic with another name");
+            String topic = catalog.names().topicOrLog(name.name());
+            throw ServiceException.refused(
+                    topic.equals(name.name())
+                            ? "'" + topic
+                                    + "' is a single log, and cannot get partitions; create a topic with another name"
+                            : "'" + name.name() + "' is a partition; name its topic, '" + topic + "'");
         }
         checkCount(count, series.count());
         if (count > series.count()) {
@@ -271,13 +276,47 @@ public final class TopicOperations {
 
     /** Says whether numbered logs are a topic. Otherwise they can have gaps and be deleted one by one, and share no settings or writer epoch. */
     public void declare(CallContext call, String name, boolean isTopic) throws ServiceException {
-        LogSeries series = findAtLeader(call, ServiceOperation.ALTER, new TopicName(name, true, Command.ANY_LOG));
+        LogSeries series;
+        try {
+            series = findAtLeader(call, ServiceOperation.ALTER, new TopicName(name, true, Command.ANY_LOG));
+        } catch (ServiceException e) {
+            throw e.code() == ServiceException.Code.LOG_NOT_FOUND
+                    ? ServiceException.of(
+                            e.code(),
+                            "there is no log '" + first(name) + "'; expected logs that are numbered from 0 on")
+                    : e;
+        }
         if (series.count() == 0) {
             throw ServiceException.refused("'" + name + "' is a single log, and there is no log '" + first(name)
-                    + "'; expected numbered logs");
+                    + "'; expected the name that numbered logs have in common, without a number");
         }
         requireOrdinary(series);
+        if (isTopic
+                && replica.topics()
+                        .find(name)
+                        .filter(topic -> topic.state().declared())
+                        .isEmpty()) {
+            requireNoGap(call, series);
+        }
         catalog.declare(call, series, isTopic);
+    }
+
+    /** The topic would leave out the logs after a gap, and could not grow up to them. */
+    private void requireNoGap(CallContext call, LogSeries series) throws ServiceException {
+        String prefix = series.name() + "/";
+        for (List<LogInfo> page = replica.list(prefix, "", LOGS_PER_PAGE);
+                !page.isEmpty();
+                page = replica.list(prefix, page.getLast().name(), LOGS_PER_PAGE)) {
+            for (LogInfo log : page) {
+                if (LogName.partitionNumber(log.name()) > series.count()
+                        && LogName.parent(log.name()).equals(series.name())
+                        && call.may(ServiceOperation.DESCRIBE, log.name())) {
+                    throw ServiceException.refused(
+                            "there is a log '" + log.name() + "', but no log '" + prefix + series.count()
+                                    + "'; a topic has no holes, so first create the missing logs, or delete those after them");
+                }
+            }
+        }
     }
 
     /** A part of {@link #numbered}. */
@@ -434,8 +473,8 @@ public final class TopicOperations {
     /** Returns the settings for web hooks of a log or topic that the caller is about to append to. */
     public WebHook webHook(CallContext call, String name) throws ServiceException {
         call.authorize(ServiceOperation.APPEND, name);
-        return WebHook.in(replica.logs().attributes(
-                lookup.resolveAtLeader(call, TopicName.of(name)).firstLogId()));
+        return WebHook.in(replica.logs()
+                .attributes(lookup.resolveAtLeader(call, TopicName.of(name)).firstLogId()));
     }
 
     /** Returns the settings for web hooks that this node knows, without a check of permissions. */

@@ -1,8 +1,7 @@
 package io.walnut.node.service.topic;
 
-import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.append.NewBatch;
-
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.record.BatchView;
 import java.nio.ByteBuffer;

@@ -1,25 +1,24 @@
 package io.walnut.node.service.topic;
 
-import io.walnut.node.service.call.ServiceInternal;
-import io.walnut.node.service.call.BoundedWait;
-import io.walnut.node.service.append.NewBatch;
-import io.walnut.node.service.log.LogCatalog;
-import io.walnut.node.service.append.AppendOperations;
-import io.walnut.node.service.append.KeyLookups;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.state.AppendReceipt;
-import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.log.TopicName;
-import io.walnut.node.service.call.ServiceOperation;
-import io.walnut.node.service.call.Consistency;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.call.CallRunner;
-import io.walnut.node.service.append.TopicKeys;
-
 import com.google.common.primitives.Ints;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyPartitions;
+import io.walnut.node.service.append.AppendOperations;
+import io.walnut.node.service.append.KeyLookups;
+import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.append.TopicKeys;
+import io.walnut.node.service.call.BoundedWait;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.CallRunner;
+import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceInternal;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogCatalog;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.state.AppendReceipt;
+import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
@@ -259,7 +258,7 @@ public final class TopicRouter {
                     Reason.KEY_MISMATCH,
                     "the key is at offset " + newest.offset() + " of '"
                             + newest.log().name()
-                            + "'; the append may have expected that offset of another partition, so get the key again",
+                            + "'; the append has not named that partition, and the key may have had the same offset in another one",
                     0,
                     0,
                     newest.offset()));
@@ -355,7 +354,9 @@ public final class TopicRouter {
             for (int partition : KeyPartitions.searched(topic, key)) {
                 if (partition != route.partitions().get(record.ordinal())
                         && searched.test(partition)
-                        && replica.logs().policy(keys.partition(topic, partition).id()).compactByKey()
+                        && replica.logs()
+                                .policy(keys.partition(topic, partition).id())
+                                .compactByKey()
                         && keys.write(topic, partition, key, deadlineNanos)
                                 .filter(other -> other.live() || always.contains(partition))
                                 .isPresent()) {

@@ -1,7 +1,6 @@
 package io.walnut.node.service.topic;
 
 import io.walnut.node.service.state.LogReplica;
-
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.List;

@@ -318,7 +318,9 @@ public final class RepairWorld implements World {
                         "reduced too far",
                         () -> member + "'s entry " + batch.lsn() + " lacks a record that its snapshot needs");
                 OffsetRanges gaps = member.state
-                        .state().batches().span(log.id(), 0, 0)
+                        .state()
+                        .batches()
+                        .span(log.id(), 0, 0)
                         .orElseThrow()
                         .compaction()
                         .removed();

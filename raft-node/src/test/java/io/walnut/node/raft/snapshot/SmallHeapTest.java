@@ -103,8 +103,8 @@ class SmallHeapTest {
             SnapshotStore reopened = new SnapshotStore(group);
             reopened.open();
             var _ = reopened.loadLatest(replicated).orElseThrow();
-            System.out.println(
-                    "records=" + replicated.state().logs().describe("log").orElseThrow().endOffset());
+            System.out.println("records="
+                    + replicated.state().logs().describe("log").orElseThrow().endOffset());
         }
     }
 

@@ -1,8 +1,5 @@
 package io.walnut.node.service.append;
 
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.Batches;
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -11,6 +8,8 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
 import io.walnut.bytes.Checksums;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.service.Batches;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.Header;

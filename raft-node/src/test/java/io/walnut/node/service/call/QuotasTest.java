@@ -1,12 +1,11 @@
 package io.walnut.node.service.call;
 
-import io.walnut.node.service.NodeServiceTest;
-
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.security.Caller;
+import io.walnut.node.service.NodeServiceTest;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;

@@ -1,6 +1,5 @@
 package io.walnut.node.service.call;
 
-
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.task.Environment;

@@ -1,14 +1,13 @@
 package io.walnut.node.service.log;
 
-import io.walnut.node.service.InMemoryGroup;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.NodeService;
-
 import static io.walnut.node.service.ServedMember.CALL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.service.InMemoryGroup;
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import java.util.Map;

@@ -1,13 +1,12 @@
 package io.walnut.node.service.log;
 
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.ServedMember;
-
 import static io.walnut.node.service.ServedMember.CALL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.security.Caller;
+import io.walnut.node.service.ServedMember;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;

@@ -1,6 +1,5 @@
 package io.walnut.node.service.raft;
 
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -14,9 +13,9 @@ import io.walnut.node.raft.RatisMember;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.service.Batches;
-import io.walnut.node.service.state.CreatedLog;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.state.CreatedLog;
 import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.wal.logs.LogInfo;

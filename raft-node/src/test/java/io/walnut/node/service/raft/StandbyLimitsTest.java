@@ -1,6 +1,5 @@
 package io.walnut.node.service.raft;
 
-
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,9 +1,8 @@
 package io.walnut.node.service.state;
 
-import io.walnut.node.service.InMemoryGroup;
-
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.service.InMemoryGroup;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;

@@ -4,7 +4,6 @@ import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.state.LogState;
 import java.util.Comparator;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;

@@ -1,11 +1,7 @@
 package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.AccessTable;
-import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.HeapUsage;
-import io.walnut.wal.logs.LiveOffsets;
-import io.walnut.wal.logs.LogAttributes;
-import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
@@ -14,17 +10,12 @@ import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.NewerCommandException;
 import io.walnut.wal.logs.NewerImageException;
-import io.walnut.wal.logs.OpenTransaction;
-import io.walnut.wal.logs.ProducerEpoch;
-import io.walnut.wal.logs.ProducerInfo;
-import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Result.Rejection;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TopicState;
-import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.UnsupportedCommandException;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.check.Violations;
@@ -47,10 +38,6 @@ import io.walnut.wal.logs.command.Command.Seal;
 import io.walnut.wal.logs.command.Command.Transaction;
 import io.walnut.wal.logs.command.Command.Trim;
 import io.walnut.wal.logs.command.Command.Upgrade;
-import io.walnut.wal.logs.command.FirstAppend;
-import io.walnut.wal.logs.command.KeyChecks;
-import io.walnut.wal.logs.command.LogSeries;
-import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.image.Image;
 import io.walnut.wal.logs.image.ImageCapture;
 import io.walnut.wal.logs.image.ImageReader;
@@ -60,8 +47,6 @@ import io.walnut.wal.logs.index.Chunk;
 import io.walnut.wal.logs.index.FiledBatches;
 import io.walnut.wal.logs.index.IndexFiles;
 import io.walnut.wal.logs.index.LogBatches;
-import io.walnut.wal.logs.index.RecordTimeSearch;
-import io.walnut.wal.logs.index.SearchKey;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.DueLogs;
 import io.walnut.wal.logs.state.LogState;
@@ -71,21 +56,15 @@ import io.walnut.wal.logs.state.NeededLsns;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
-import java.util.Iterator;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Queue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.LongFunction;
 import java.util.stream.Stream;
@@ -102,7 +81,7 @@ import org.slf4j.LoggerFactory;
  * but the newest batches are in files. The methods that look at batches may then read files, and throw {@link
  * java.io.UncheckedIOException} if that fails.
  */
-public final class LogStateMachine  {
+public final class LogStateMachine {
     /** The result of {@link Batches#neededLsn} if no log has records. */
     public static final long NEEDS_NONE = LogState.NEEDS_NONE;
 
@@ -113,7 +92,7 @@ public final class LogStateMachine  {
     final LogsById byId = new LogsById(images);
     final NeededLsns needed = new NeededLsns();
     private final Logs logs = new Logs(this);
- private final Topics topics = new Topics(this);
+    private final Topics topics = new Topics(this);
     final TopicCommands topicCommands = new TopicCommands(this);
     final TopicCursors topicCursors = new TopicCursors(this, topicCommands);
     final CursorCommands cursors = new CursorCommands(byId);
@@ -706,25 +685,43 @@ public final class LogStateMachine  {
                 .plusLogBytes(archive.table.heapBytes() + archive.pages.heapBytes() + access.heapBytes());
     }
 
-    public Logs logs() { return logs; }
+    public Logs logs() {
+        return logs;
+    }
 
-public Batches batches() { return new Batches(this); }
+    public Batches batches() {
+        return new Batches(this);
+    }
 
-public KnownProducers producers() { return new KnownProducers(this); }
+    public KnownProducers producers() {
+        return new KnownProducers(this);
+    }
 
-public Transactions transactions() { return new Transactions(this); }
+    public Transactions transactions() {
+        return new Transactions(this);
+    }
 
-public Keys keys() { return new Keys(this); }
+    public Keys keys() {
+        return new Keys(this);
+    }
 
-public Retention retention() { return new Retention(this); }
+    public Retention retention() {
+        return new Retention(this);
+    }
 
-public Compactions compactions() { return new Compactions(this); }
+    public Compactions compactions() {
+        return new Compactions(this);
+    }
 
-public Queues queues() { return new Queues(this); }
+    public Queues queues() {
+        return new Queues(this);
+    }
 
-public Backlogs backlogs() { return new Backlogs(this); }
+    public Backlogs backlogs() {
+        return new Backlogs(this);
+    }
 
-public Topics topics() {
+    public Topics topics() {
         return topics;
     }
 
@@ -743,11 +740,15 @@ public Topics topics() {
         return deleted;
     }
 
-    long lastTimestampMs() { return lastTimestampMs; }
+    long lastTimestampMs() {
+        return lastTimestampMs;
+    }
 
-long catalogVersion() { return catalogVersion; }
+    long catalogVersion() {
+        return catalogVersion;
+    }
 
-Rewinds rewinds() {
+    Rewinds rewinds() {
         return rewinds;
     }
 

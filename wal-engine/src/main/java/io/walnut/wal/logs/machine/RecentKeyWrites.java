@@ -60,7 +60,7 @@ final class RecentKeyWrites {
             return log.notAppended(
                     Reason.KEY_MISMATCH,
                     "the key is at offset " + found + " of '" + holder.name()
-                            + "'; the append may have expected that offset of another partition, so get the key again",
+                            + "'; the append has not named that partition, and the key may have had the same offset in another one",
                     found);
         }
         return found == condition.expectedOffset()

@@ -80,7 +80,13 @@ final class SeriesCommands {
         for (int number = from; number <= series.count(); number++) {
             LogState existing = state.log(series.logName(number));
             if (existing != null) {
-                return LogStateMachine.exists(existing);
+                String advice = number == 0
+                        ? "; to add partitions, run 'walnut log grow'"
+                        : from > 0
+                                ? ", and follows a gap in the numbers; create the missing logs one by one, or delete it"
+                                : "";
+                return LogStateMachine.rejected(
+                        Reason.LOG_EXISTS, "log '" + existing.name() + "' already exists" + advice, existing, 0);
             }
         }
         List<LogState> logs = new ArrayList<>();

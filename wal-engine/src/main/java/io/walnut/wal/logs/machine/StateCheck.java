@@ -45,7 +45,9 @@ final class StateCheck {
     void run() {
         violations.in("the logs", _ -> checkLogs());
         violations.in(
-                "the names of logs", _ -> state.byName.checkInvariants(violations, state.byId, state.logs().namedLogs()));
+                "the names of logs",
+                _ -> state.byName.checkInvariants(
+                        violations, state.byId, state.logs().namedLogs()));
         violations.in("the needed entries", _ -> state.needed.checkInvariants(violations));
         violations.in("the index files", _ -> state.files().checkInvariants(violations));
         violations.in("the transactional ids", _ -> state.transactions.checkInvariants(violations, openTransactions));

@@ -69,6 +69,10 @@ final class TopicGuess {
     /** Gives the same result on every member. */
     TopicState atSwitch(String name, LogState first) {
         TopicState topic = guess(name, first, Math.max(1, probe(name, LogSeries.MAX_LOGS)), true);
+        // Logs that were declared by hand may have been created one by one, so that their creation times are no history
+        // of growth.
+        boolean hasGrown = topic.declared()
+                && LogAttributes.decode(first.attributes()).declared().isEmpty();
         Map<String, QueueSettings> queues = new TreeMap<>();
         synchronized (first) {
             first.queues().forEach((queue, jobs) -> queues.put(queue, jobs.settings()));
@@ -79,8 +83,7 @@ final class TopicGuess {
                     .mapToObj(number -> state.log(name + "/" + number))
                     .takeWhile(log -> log != null && log.queues().containsKey(queue.getKey()))
                     .count();
-            if (covered == topic.partitions()
-                    || (topic.declared() && topic.sizes().contains((int) covered))) {
+            if (covered == topic.partitions() || (hasGrown && topic.sizes().contains((int) covered))) {
                 topic = topic.withQueue(queue.getKey(), queue.getValue());
             }
         }

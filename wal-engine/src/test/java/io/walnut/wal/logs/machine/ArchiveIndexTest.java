@@ -1,6 +1,5 @@
 package io.walnut.wal.logs.machine;
 
-import io.walnut.wal.logs.Result.Reason;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.wal.logs.BatchLocation;
@@ -238,7 +237,8 @@ class ArchiveIndexTest {
                             .toArray())
                     .isEqualTo(LongStream.range(Math.max(start, extents.endOffset()), log().endOffset())
                             .toArray());
-            assertThat(logs.state.logs().details("a").orElseThrow().bytes()).isEqualTo(10 * (log().endOffset() - start));
+            assertThat(logs.state.logs().details("a").orElseThrow().bytes())
+                    .isEqualTo(10 * (log().endOffset() - start));
             assertThat(archive().neededPacks().stream().map(Pack::id).toList())
                     .isEqualTo(
                             extents.inHeap().stream().map(Extent::pack).sorted().toList());

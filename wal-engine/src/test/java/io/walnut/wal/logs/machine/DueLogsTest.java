@@ -75,7 +75,9 @@ class DueLogsTest {
                 nowMs = random.nextInt(100) == 0 ? model.timeMs() : nowMs + random.nextInt(3_000);
                 LogStateMachine fresh =
                         LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(state)));
-                assertThat(state.retention().due(nowMs)).as("seed %d, LSN %d", seed, lsn).isEqualTo(fresh.retention().due(nowMs));
+                assertThat(state.retention().due(nowMs))
+                        .as("seed %d, LSN %d", seed, lsn)
+                        .isEqualTo(fresh.retention().due(nowMs));
                 assertThat(state.compactions().due(nowMs))
                         .as("seed %d, LSN %d", seed, lsn)
                         .isEqualTo(fresh.compactions().due(nowMs));

@@ -98,7 +98,8 @@ class ImageLayersTest {
 
     private static List<Object> content(LogStateMachine logs) {
         return logs.logs().list("", "", Integer.MAX_VALUE).stream()
-                .<Object>map(log -> List.of(logs.logs().details(log.name()), logs.batches().locate(log.id(), 0, Integer.MAX_VALUE)))
+                .<Object>map(log ->
+                        List.of(logs.logs().details(log.name()), logs.batches().locate(log.id(), 0, Integer.MAX_VALUE)))
                 .toList();
     }
 

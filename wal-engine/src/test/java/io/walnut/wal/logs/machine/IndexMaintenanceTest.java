@@ -119,15 +119,21 @@ class IndexMaintenanceTest {
         assertThat(actual.logs().list("", "", logs)).isEqualTo(expected.logs().list("", "", logs));
         for (LogInfo log : expected.logs().list("", "", logs)) {
             long id = log.id();
-            assertThat(actual.logs().details(log.name())).as("seed %d", SEED).isEqualTo(expected.logs().details(log.name()));
-            assertThat(actual.batches().locate(id, 0, Integer.MAX_VALUE).equals(expected.batches().locate(id, 0, Integer.MAX_VALUE)))
+            assertThat(actual.logs().details(log.name()))
+                    .as("seed %d", SEED)
+                    .isEqualTo(expected.logs().details(log.name()));
+            assertThat(actual.batches()
+                            .locate(id, 0, Integer.MAX_VALUE)
+                            .equals(expected.batches().locate(id, 0, Integer.MAX_VALUE)))
                     .as("seed %d, batches of log %d", SEED, id)
                     .isTrue();
             for (int i = 0; i < 20; i++) {
                 long offset = random.nextLong(log.endOffset() + 1);
                 long time = random.nextLong(lsn / 3 + 2);
-                assertThat(actual.batches().locate(id, offset, 3)).isEqualTo(expected.batches().locate(id, offset, 3));
-                assertThat(actual.batches().offsetAt(id, time)).isEqualTo(expected.batches().offsetAt(id, time));
+                assertThat(actual.batches().locate(id, offset, 3))
+                        .isEqualTo(expected.batches().locate(id, offset, 3));
+                assertThat(actual.batches().offsetAt(id, time))
+                        .isEqualTo(expected.batches().offsetAt(id, time));
             }
         }
     }
@@ -239,7 +245,8 @@ class IndexMaintenanceTest {
                     name(1), 0, new LogSettings(settings.maxAgeMs() * 99, 0, settings.maxBytes() * 999, 0)));
 
             assertThat(expiry).hasSize(1).allSatisfy(this::apply);
-            assertThat(state.logs().describe(name(1)).orElseThrow().startOffset()).isZero();
+            assertThat(state.logs().describe(name(1)).orElseThrow().startOffset())
+                    .isZero();
         }
     }
 
@@ -271,10 +278,13 @@ class IndexMaintenanceTest {
         LogStateMachine loaded = LogStateMachine.load(new ByteArrayInputStream(image.toByteArray()));
         try (var _ = new IndexMaintenance(loaded, FaultyStorage.of(files), null, 300, () -> {})) {
             assertSame(loaded, expected);
-            assertThat(loaded.batches().neededLsn()).isEqualTo(expected.batches().neededLsn());
+            assertThat(loaded.batches().neededLsn())
+                    .isEqualTo(expected.batches().neededLsn());
         }
         maintain();
-        assertThat(storage.list()).as("the captured files are deleted now").hasSize(2 * state.batches().fileCount());
+        assertThat(storage.list())
+                .as("the captured files are deleted now")
+                .hasSize(2 * state.batches().fileCount());
     }
 
     @Test
@@ -311,7 +321,8 @@ class IndexMaintenanceTest {
                     for (int i = 0; i < 40; i++) {
                         append(10);
                         remove();
-                        assertThat(state.batches().neededLsn()).isLessThanOrEqualTo(heap.batches().neededLsn());
+                        assertThat(state.batches().neededLsn())
+                                .isLessThanOrEqualTo(heap.batches().neededLsn());
                     }
                     writing.join();
                     LogStateMachine loaded = LogStateMachine.load(new ByteArrayInputStream(image.toByteArray()));
@@ -400,7 +411,8 @@ class IndexMaintenanceTest {
         fill(100, 100);
         assertThat(state.batches().inHeap()).isLessThan(1000);
         assertThat(state.batches().locate(1, 0, 900)).isEqualTo(heap.batches().locate(1, 0, 900));
-        assertThat(state.batches().locate(1, end(1) / 2, 9000)).isEqualTo(heap.batches().locate(1, end(1) / 2, 9000));
+        assertThat(state.batches().locate(1, end(1) / 2, 9000))
+                .isEqualTo(heap.batches().locate(1, end(1) / 2, 9000));
     }
 
     /** Starts with three files of one log, the first of which has lost its first block in both instances. */

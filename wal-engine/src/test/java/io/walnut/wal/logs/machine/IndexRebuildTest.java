@@ -127,8 +127,11 @@ class IndexRebuildTest {
     private void assertSame(LogStateMachine state) {
         assertThat(state.logs().list("", "", logs)).isEqualTo(model.logs().list("", "", logs));
         for (LogInfo log : model.logs().list("", "", logs)) {
-            assertThat(state.logs().details(log.name())).as("seed %d", SEED).isEqualTo(model.logs().details(log.name()));
-            assertThat(state.batches().locate(log.id(), 0, Integer.MAX_VALUE)
+            assertThat(state.logs().details(log.name()))
+                    .as("seed %d", SEED)
+                    .isEqualTo(model.logs().details(log.name()));
+            assertThat(state.batches()
+                            .locate(log.id(), 0, Integer.MAX_VALUE)
                             .equals(model.batches().locate(log.id(), 0, Integer.MAX_VALUE)))
                     .as("seed %d, batches of log %d", SEED, log.id())
                     .isTrue();

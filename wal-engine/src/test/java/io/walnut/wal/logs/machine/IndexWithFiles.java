@@ -1,6 +1,5 @@
 package io.walnut.wal.logs.machine;
 
-import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result;

@@ -82,7 +82,10 @@ class KeyStateTest {
     private AppendItem conditional(int fingerprint, long expected, long found) {
         return plain(1, 1)
                 .withKeys(new KeyChecks(
-                        null, new KeyChecks.Condition(fingerprint, expected, found, state.keys().writeCount()), null));
+                        null,
+                        new KeyChecks.Condition(
+                                fingerprint, expected, found, state.keys().writeCount()),
+                        null));
     }
 
     private static AppendItem once(long logId, long id, long content, long storedEnd, @Nullable FirstAppend earlier) {
@@ -183,7 +186,8 @@ class KeyStateTest {
 
         assertThat(refusal(once(0))).as("looked up before it was stored").isEqualTo(Reason.STALE_LOOKUP);
         assertThat(append(once(1, 0, 0, 1, first))).isEqualTo(new Appended(0, 2, nowMs, true));
-        assertThat(state.keys().firstAppendsToStore(1, 1).getFirst().firstOffset()).isEqualTo(2);
+        assertThat(state.keys().firstAppendsToStore(1, 1).getFirst().firstOffset())
+                .isEqualTo(2);
         assertThat(state.logs().list("", "", 10)).extracting(LogInfo::name).containsExactly("a", "b");
         assertThat(apply(new Command.Delete(internal.name(), internal.id()))).isInstanceOf(Result.Rejected.class);
         assertThat(state.retention().dueLogs(nowMs + WINDOW_MS)).isEmpty();

@@ -17,7 +17,8 @@ class LogSeriesStateTest {
         var state = new LogStateMachine();
         Result _ = state.apply(0, new Command.Upgrade(StateVersion.latest()).encode());
         Result _ = state.apply(1, new Command.CreateSeries(1, "t", 3, Map.of(), "").encode());
-        var series = new LogSeries("t", state.logs().describe("t/0").orElseThrow().id() + idDistance, count);
+        var series =
+                new LogSeries("t", state.logs().describe("t/0").orElseThrow().id() + idDistance, count);
 
         assertThat(series.isCurrent(state.logs())).isEqualTo(current);
         Result _ = state.apply(2, new Command.DeleteSeries(series).encode());

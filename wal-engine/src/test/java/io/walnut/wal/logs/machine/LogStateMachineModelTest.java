@@ -88,9 +88,13 @@ class LogStateMachineModelTest {
                 boolean _ = maintenance.step(Long.MAX_VALUE);
             }
             if (state.withRemovals.isEmpty()) {
-                assertThat(state.batches().neededLsn()).as("needed at step %d", step).isEqualTo(model.neededLsn());
+                assertThat(state.batches().neededLsn())
+                        .as("needed at step %d", step)
+                        .isEqualTo(model.neededLsn());
             } else {
-                assertThat(state.batches().neededLsn()).as("needed at step %d", step).isLessThanOrEqualTo(model.neededLsn());
+                assertThat(state.batches().neededLsn())
+                        .as("needed at step %d", step)
+                        .isLessThanOrEqualTo(model.neededLsn());
             }
             look(random, state, model);
             HeapUsage heap = state.heapUsage();
@@ -285,7 +289,8 @@ class LogStateMachineModelTest {
         assertThat(state.logs().details(name)).isEqualTo(Optional.ofNullable(model.details(name)));
         assertThat(state.logs().cursors(name)).isEqualTo(model.cursors(name));
         long time = model.timeMs() - random.nextLong(-10, 100_000);
-        state.batches().offsetAt(model.id(name), time)
+        state.batches()
+                .offsetAt(model.id(name), time)
                 .ifPresent(found -> assertThat(found)
                         .as("log %s at %d", name, time)
                         .isEqualTo(model.offsetAt(model.id(name), time)));

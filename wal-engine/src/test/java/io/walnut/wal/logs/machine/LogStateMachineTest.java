@@ -295,7 +295,12 @@ class LogStateMachineTest {
         for (int i = 0; i < 300; i++) {
             append(
                     5000 + i,
-                    item(a, 1 + i % 3, 7, 0, state.logs().describe("a").orElseThrow().endOffset()));
+                    item(
+                            a,
+                            1 + i % 3,
+                            7,
+                            0,
+                            state.logs().describe("a").orElseThrow().endOffset()));
         }
         apply(new Command.Trim("a", Command.ANY_LOG, 77));
         apply(new Command.Seal("empty", Command.ANY_LOG));
@@ -305,11 +310,16 @@ class LogStateMachineTest {
 
         assertThat(save(loaded)).isEqualTo(image);
         assertThat(loaded.batches().neededLsn()).isEqualTo(state.batches().neededLsn());
-        assertThat(loaded.batches().locate(a.id(), 0, Integer.MAX_VALUE)).isEqualTo(state.batches().locate(a.id(), 0, Integer.MAX_VALUE));
+        assertThat(loaded.batches().locate(a.id(), 0, Integer.MAX_VALUE))
+                .isEqualTo(state.batches().locate(a.id(), 0, Integer.MAX_VALUE));
         ByteBuffer next = new Command.Append(
                         9000,
                         List.of(item(
-                                a, 2, 7, 0, state.logs().describe("a").orElseThrow().endOffset())))
+                                a,
+                                2,
+                                7,
+                                0,
+                                state.logs().describe("a").orElseThrow().endOffset())))
                 .encode();
         assertThat(loaded.apply(lsn, next)).isEqualTo(state.apply(lsn, next));
         assertThat(save(loaded)).isEqualTo(save(state));

@@ -103,7 +103,8 @@ class QueueCommandsTest {
         use(new QueueRequest.Reset(LOG, "q", 0, OffsetRanges.NONE)); // refused, because they are locked
         for (long backoffMs : List.of(100L, 200L)) {
             settle(jobs, Outcome.RELEASE);
-            assertThat(logs.state.queues()
+            assertThat(logs.state
+                            .queues()
                             .supply(LOG, "q", nowMs, 1)
                             .orElseThrow()
                             .dueMs())

@@ -58,7 +58,8 @@ class ReplicasTest {
             }
             log.add(command.encode());
             assertThat(restored.apply(lsn, log.getLast())).isEqualTo(steady.apply(lsn, log.getLast()));
-            assertThat(restored.batches().neededLsn()).isEqualTo(steady.batches().neededLsn());
+            assertThat(restored.batches().neededLsn())
+                    .isEqualTo(steady.batches().neededLsn());
             if (random.nextInt(60) == 0) {
                 image = LogStateMachineModelTest.save(restored);
                 imageLsn = lsn + 1;
@@ -73,10 +74,14 @@ class ReplicasTest {
         }
         assertThat(LogStateMachineModelTest.save(restored)).isEqualTo(LogStateMachineModelTest.save(steady));
         for (LogInfo info : steady.logs().list("", "", 100)) {
-            assertThat(restored.logs().details(info.name())).isEqualTo(steady.logs().details(info.name()));
-            assertThat(restored.logs().cursors(info.name())).isEqualTo(steady.logs().cursors(info.name()));
-            assertThat(restored.logs().policy(info.id())).isEqualTo(steady.logs().policy(info.id()));
-            assertThat(restored.batches().span(info.id(), 0, 1_000)).isEqualTo(steady.batches().span(info.id(), 0, 1_000));
+            assertThat(restored.logs().details(info.name()))
+                    .isEqualTo(steady.logs().details(info.name()));
+            assertThat(restored.logs().cursors(info.name()))
+                    .isEqualTo(steady.logs().cursors(info.name()));
+            assertThat(restored.logs().policy(info.id()))
+                    .isEqualTo(steady.logs().policy(info.id()));
+            assertThat(restored.batches().span(info.id(), 0, 1_000))
+                    .isEqualTo(steady.batches().span(info.id(), 0, 1_000));
         }
     }
 

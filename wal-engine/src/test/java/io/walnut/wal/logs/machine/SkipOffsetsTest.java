@@ -39,7 +39,13 @@ class SkipOffsetsTest {
         assertThat(logs.state.batches().locate(1, 7, 100))
                 .extracting(BatchLocation::baseOffset)
                 .isEqualTo(offsets);
-        assertThat(logs.state.batches().span(1, 7, 1).orElseThrow().compaction().removed().skip(7))
+        assertThat(logs.state
+                        .batches()
+                        .span(1, 7, 1)
+                        .orElseThrow()
+                        .compaction()
+                        .removed()
+                        .skip(7))
                 .isEqualTo(FAR);
     }
 

@@ -217,6 +217,21 @@ class TopicStateTest {
     }
 
     @Test
+    void theSwitchDoesNotSpreadTheQueueOfOneLogThatWasDeclaredByHand() throws IOException {
+        logs = new IndexWithFiles(12, StateVersion.STORED_TOPICS - 1);
+        for (int number = 0; number < 2; number++) {
+            accept(new Command.Create(10 + number, "account/" + number));
+        }
+        giveQueue("account/0", "one");
+        accept(new Command.ConfigureSeries(series("account"), Map.of(), "walnut.topic=true\n"));
+
+        accept(new Command.Upgrade(StateVersion.STORED_TOPICS));
+
+        assertThat(topic("account").declared()).isTrue();
+        assertThat(logs.state.logs().cursors("account/1")).isEmpty();
+    }
+
+    @Test
     void commandsAndAttributesSurviveTheirEncodingAndAnyDamage() throws Exception {
         create("t", 2, "");
         var random = new Random(71);

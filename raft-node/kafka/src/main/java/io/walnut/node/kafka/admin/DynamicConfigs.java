@@ -2,8 +2,8 @@ package io.walnut.node.kafka.admin;
 
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.log.LogCatalog;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.Command;

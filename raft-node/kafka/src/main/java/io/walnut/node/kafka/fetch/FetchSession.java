@@ -2,9 +2,9 @@ package io.walnut.node.kafka.fetch;
 
 import io.walnut.node.kafka.wire.ConnectionAttachment;
 import io.walnut.node.net.MemoryBudget;
-import io.walnut.node.service.state.LogWatch;
-import io.walnut.node.service.read.ReadOperations;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.read.ReadOperations;
+import io.walnut.node.service.state.LogWatch;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;

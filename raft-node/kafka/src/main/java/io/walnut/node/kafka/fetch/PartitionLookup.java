@@ -1,8 +1,8 @@
 package io.walnut.node.kafka.fetch;
 
 import io.walnut.node.kafka.topic.Topics;
-import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.wal.logs.LogInfo;

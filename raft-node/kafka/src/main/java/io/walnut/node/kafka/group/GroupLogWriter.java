@@ -1,7 +1,7 @@
 package io.walnut.node.kafka.group;
 
-import io.walnut.node.service.coordinator.CoordinatorLog;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.coordinator.CoordinatorLog;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.record.BatchWriter;
 import java.util.ArrayList;

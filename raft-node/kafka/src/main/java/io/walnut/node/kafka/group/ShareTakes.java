@@ -1,11 +1,11 @@
 package io.walnut.node.kafka.group;
 
 import com.google.common.collect.Lists;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.queue.JobOperations;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.cluster.LeadershipView;
+import io.walnut.node.service.queue.JobOperations;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.Settlement;

@@ -2,11 +2,11 @@ package io.walnut.node.kafka.topic;
 
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.security.Scope;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogCatalog;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;

@@ -5,8 +5,8 @@ import static io.walnut.node.kafka.transaction.TransactionErrors.withTransaction
 import io.walnut.node.kafka.admin.DynamicConfigs;
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaRequest;
-import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.producer.TransactionOperations;
 import io.walnut.wal.logs.ProducerEpoch;

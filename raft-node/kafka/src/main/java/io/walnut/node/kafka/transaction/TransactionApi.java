@@ -5,11 +5,11 @@ import static io.walnut.node.kafka.transaction.TransactionErrors.withTransaction
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaRequest;
-import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.NodeService;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.producer.TransactionOperations;
 import io.walnut.wal.logs.ProducerEpoch;
 import java.util.LinkedHashMap;
