@@ -4,6 +4,7 @@ import static io.walnut.node.BackupTest.run;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.client.JobQueue;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
@@ -11,6 +12,7 @@ import io.walnut.node.raft.vote.DurableFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -19,6 +21,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** The commands for a damaged or shared archive, on three members. */
 @Tag("full")
 class ArchiveCommandsTest {
+    private static final int LOST = 1_200;
+
     @Test
     void lostPackIsReportedAndAcceptedAndACopyIsGivenUp(@TempDir Path directory) throws Exception {
         Path tier = Files.createDirectory(directory.resolve("tier"));
@@ -39,8 +43,11 @@ class ArchiveCommandsTest {
             members.awaitReady();
             String endpoints = "--endpoints=" + members.endpoints();
             walnut.createLog("orders", LogSettings.KEEP_ALL.withKeepLocal(Duration.ofMillis(1)));
-            walnut.append("orders", Record.of(new byte[10]));
-            await("the log is archived", () -> walnut.details("orders").archivedEndOffset() == 1);
+            JobQueue queue = walnut.queue("orders", "bill");
+            queue.create();
+            walnut.append(
+                    "orders", Collections.nCopies(LOST, Record.of(new byte[10])).toArray(Record[]::new));
+            await("the log is archived", () -> walnut.details("orders").archivedEndOffset() == LOST);
             String history = tier.resolve("packs").toFile().list()[0];
             assertThat(run(0, "cluster", "archive", endpoints)).contains("packs/" + history + "/", "own");
 
@@ -56,6 +63,18 @@ class ArchiveCommandsTest {
             run(7, "cluster", "claim-archive", endpoints);
             run(0, "cluster", "claim-archive", "--yes", endpoints);
             run(0, "cluster", "archive", endpoints);
+
+            walnut.append("orders", Record.of(new byte[10]));
+            assertThat(queue.take(1, Duration.ofSeconds(20)))
+                    .singleElement()
+                    .extracting(job -> job.record().offset())
+                    .isEqualTo((long) LOST);
+            await(
+                    "each lost job has a dead letter",
+                    () -> walnut.describe("orders.dead-letters").endOffset() == LOST);
+            walnut.trim("orders.dead-letters", LOST - 1);
+            run(0, "group", "replay", "bill", "orders.dead-letters", "--skip", endpoints);
+            assertThat(walnut.describe("orders").endOffset()).isEqualTo(LOST + 1);
         }
     }
 }

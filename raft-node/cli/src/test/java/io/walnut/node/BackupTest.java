@@ -11,6 +11,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.walnut.cli.backup.BackupCommand;
 import io.walnut.cli.cluster.CloneCommand;
 import io.walnut.cli.cluster.ClusterCommand;
+import io.walnut.cli.group.GroupCommand;
 import io.walnut.cli.keyfile.KeyFileCommand;
 import io.walnut.cli.options.RootCommand;
 import io.walnut.cli.output.Terminal;
@@ -87,6 +88,7 @@ class BackupTest {
                         new BackupCommand(terminal),
                         new RestoreCommand(),
                         new KeyFileCommand(terminal),
+                        GroupCommand.withSubcommands(terminal),
                         ClusterCommand.withSubcommands(terminal))
                 .setOut(new PrintWriter(out, true, UTF_8))
                 .setErr(new PrintWriter(err))

@@ -258,7 +258,7 @@ final class GroupReplayCommand extends ClientCommand {
             if (source == null) {
                 if (!letter.complete()) {
                     throw new BadLetterException(
-                            "it was too large to hold its record, and log '" + letter.log() + "' no longer has that");
+                            "it does not hold its record, and log '" + letter.log() + "' no longer has that");
                 }
                 origins.requireTrusted(letter);
                 unchecked++;

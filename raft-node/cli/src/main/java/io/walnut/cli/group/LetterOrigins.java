@@ -154,7 +154,8 @@ final class LetterOrigins {
         }
         StoredRecord source;
         try (LogReader reader = walnut.read(
-                letter.log(), ReadOptions.from(letter.offset()).max(1).skipTrimmed())) {
+                letter.log(),
+                ReadOptions.from(letter.offset()).max(1).skipTrimmed().skipLost())) {
             source = reader.next();
         } catch (WalnutException.PermissionDenied e) {
             if (!letter.complete() || !isTrusted()) {

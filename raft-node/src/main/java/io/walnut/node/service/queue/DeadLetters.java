@@ -35,6 +35,8 @@ import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -122,10 +124,9 @@ public final class DeadLetters implements AutoCloseable {
         if (!dead.settings().deadLetterLog().isEmpty()) {
             LogInfo target = target(log, dead.settings().deadLetterLog());
             LogPolicy policy = replica.logs().policy(target.id());
-            var reader = new JobReader(replica, log, config.limits().batchBytes() / 2);
-            reader.read(ranges);
+
             List<JobRange> written = new ArrayList<>();
-            ByteBuffer letters = letters(new Delivery(log, ranges, reader.runs(), 0, 0), dead.queue(), policy, written);
+            ByteBuffer letters = letters(log, ranges, dead.queue(), policy, written);
             if (written.isEmpty()) {
                 return; // a compaction has removed the records, and their jobs
             }
@@ -187,18 +188,45 @@ public final class DeadLetters implements AutoCloseable {
         }
     }
 
+    /** A dead job. It has no record if that is lost for good. */
+    private record Source(long offset, RecordPage.@Nullable Run record) {}
+
+    /** Returns the first of these jobs. */
+    private List<Source> read(LogInfo log, List<JobRange> ranges) throws ServiceException {
+        var reader = new JobReader(replica, log, config.limits().batchBytes() / 2);
+        try {
+            reader.read(ranges);
+        } catch (ServiceException.Damaged e) {
+            if (!e.accepted) {
+                throw e;
+            }
+            if (reader.runs().isEmpty()) {
+                return JobOperations.within(ranges, e.startOffset, e.endOffset).stream()
+                        .flatMapToLong(range -> LongStream.range(range.from(), range.to()))
+                        .limit(MAX_LETTERS)
+                        .mapToObj(offset -> new Source(offset, null))
+                        .toList();
+            }
+        }
+        return new Delivery(log, ranges, reader.runs(), 0, 0)
+                .jobs().stream()
+                        .map(job -> new Source(job.receipt().offset(), job.record()))
+                        .toList();
+    }
+
     /** Returns as many letters as fit into a batch, and adds their jobs to {@code written}. */
-    private ByteBuffer letters(Delivery dead, String queue, LogPolicy policy, List<JobRange> written)
+    private ByteBuffer letters(
+            LogInfo log, List<JobRange> ranges, String queue, LogPolicy policy, List<JobRange> written)
             throws ServiceException {
         List<ByteBuffer> letters = new ArrayList<>();
         int bytes = 0;
-        for (Delivery.Job job : dead.jobs()) {
-            long offset = job.receipt().offset();
-            JobRange range = dead.ranges().stream()
+        for (Source source : read(log, ranges)) {
+            long offset = source.offset;
+            JobRange range = ranges.stream()
                     .filter(each -> each.to() > offset)
                     .findFirst()
                     .orElseThrow();
-            ByteBuffer letter = letter(dead.log().name(), queue, range, job.record(), policy);
+            ByteBuffer letter = letter(log.name(), queue, range, source, policy);
             if (!letters.isEmpty()
                     && (letters.size() == MAX_LETTERS
                             || bytes + letter.remaining() > config.limits().batchBytes())) {
@@ -213,27 +241,26 @@ public final class DeadLetters implements AutoCloseable {
         return batch.flip();
     }
 
-    /** If the record is too large for the dead-letter log, the letter has only the headers, with as much of the error as fits. */
-    private ByteBuffer letter(String log, String queue, JobRange job, RecordPage.Run record, LogPolicy policy)
+    /** If the record is lost, or too large for the dead-letter log, the letter has only the headers, with as much of the error as fits. */
+    private ByteBuffer letter(String log, String queue, JobRange job, Source source, LogPolicy policy)
             throws ServiceException {
         String error = job.failure();
-        long offset = record.baseOffset();
-        ByteBuffer letter =
-                LetterHeaders.replace(record, LetterHeaders.of(log, offset, queue, job.attempts(), error, true));
-        for (boolean complete = true; ; complete = false) {
+        for (RecordPage.Run record = source.record; ; record = null) {
+            List<Header> headers = LetterHeaders.of(log, source.offset, queue, job.attempts(), error, record != null);
+            ByteBuffer letter = record != null
+                    ? LetterHeaders.replace(record, headers)
+                    : new BatchWriter()
+                            .add(null, ByteBuffer.allocate(0), headers, BatchWriter.BATCH_TIME)
+                            .bytes();
             try {
                 RecordTimes _ = check(policy, letter, 1);
                 return letter;
             } catch (ServiceException e) {
-                if (!complete && error.isEmpty()) {
+                if (record == null && error.isEmpty()) {
                     throw e;
                 }
             }
-            error = complete ? error : error.substring(0, error.length() / 2);
-            List<Header> headers = LetterHeaders.of(log, offset, queue, job.attempts(), error, false);
-            letter = new BatchWriter()
-                    .add(null, ByteBuffer.allocate(0), headers, BatchWriter.BATCH_TIME)
-                    .bytes();
+            error = record != null ? error : error.substring(0, error.length() / 2);
         }
     }
 

@@ -36,6 +36,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /** Takes jobs from queues, and settles them. Only the leader does either, but any node can wait for jobs. Thread-safe; the methods block. */
 public final class JobOperations {
@@ -47,6 +48,8 @@ public final class JobOperations {
 
     /** Jobs that cannot be read step aside for this long. */
     private static final long UNREADABLE_DELAY_MS = 1_000;
+
+    private static final String LOST_ERROR = "the record is lost, and an operator has accepted that";
 
     private static final long LONGEST_PAUSE_MS = 128;
 
@@ -158,7 +161,29 @@ public final class JobOperations {
                         lockMs,
                         offer.belowOffset())));
         var reader = new JobReader(replica, log, demand.maxBytes);
-        List<JobRange> read = read(log, queue, taken, reader);
+        List<JobRange> read;
+        try {
+            read = read(log, queue, taken, reader);
+        } catch (ServiceException.Damaged e) {
+            if (!e.accepted) {
+                throw e;
+            }
+            // A consumer that takes one job at a time would otherwise need a take for each lost record.
+            var rest = new QueueRequest.Take(
+                    log.id(),
+                    queue,
+                    0,
+                    environment.random().nextLong(),
+                    MAX_JOBS,
+                    lockMs,
+                    Math.min(e.endOffset, offer.belowOffset()));
+            List<Settlement> passed =
+                    passOver(log, queue, wait.forChange(call, leader.useQueue(rest)), e.startOffset, e.endOffset, 0);
+            if (!passed.isEmpty()) {
+                queues.apply(call, List.of(new QueueRequest.Settle(passed)));
+            }
+            return Optional.empty();
+        }
         var delivery =
                 new Delivery(log, read, reader.runs(), lockMs, offer.settings().maxAttempts());
         quotas.chargeRead(call, delivery.bytes(), false);
@@ -168,7 +193,7 @@ public final class JobOperations {
         return delivery.runs().isEmpty() ? Optional.empty() : Optional.of(delivery);
     }
 
-    /** Returns the jobs that were read. Those that cannot be read or do not fit get their attempt back. */
+    /** Returns the jobs that were read. The others get their attempt back, unless their records are lost for good. */
     private List<JobRange> read(LogInfo log, String queue, List<JobRange> taken, JobReader reader)
             throws ServiceException {
         ServiceException failure = null;
@@ -178,25 +203,49 @@ public final class JobOperations {
             failure = e.code() == ServiceException.Code.OFFSET_TRIMMED ? null : e;
         }
         long end = reader.nextOffset();
-        long delayMs = failure == null ? 0 : UNREADABLE_DELAY_MS;
-        List<Settlement> unread = taken.stream()
-                .filter(range -> range.to() > end)
-                .map(range -> Settlement.of(
-                        log.id(),
-                        queue,
-                        range.between(Math.max(end, range.from()), range.to()),
-                        Settlement.Outcome.UNDO,
-                        delayMs))
-                .toList();
+        long lostEnd =
+                failure instanceof ServiceException.Damaged damaged && damaged.accepted ? damaged.endOffset : end;
+        List<Settlement> unread = passOver(
+                log,
+                queue,
+                within(taken, end, Long.MAX_VALUE),
+                end,
+                lostEnd,
+                failure == null || lostEnd > end ? 0 : UNREADABLE_DELAY_MS);
         if (!unread.isEmpty()) {
             CompletableFuture<?> _ = leader.useQueue(new QueueRequest.Settle(unread)); // if it fails, the locks expire
         }
         if (failure != null && reader.runs().isEmpty()) {
             throw failure;
         }
-        return taken.stream()
-                .filter(range -> range.from() < end)
-                .map(range -> range.between(range.from(), Math.min(end, range.to())))
+        return within(taken, 0, end);
+    }
+
+    /** Rejects the jobs between two offsets, whose records are lost, and gives the others their attempt back. */
+    private static List<Settlement> passOver(
+            LogInfo log, String queue, List<JobRange> jobs, long lostFrom, long lostTo, long delayMs) {
+        List<Settlement> settlements = new ArrayList<>();
+        for (JobRange lost : within(jobs, lostFrom, lostTo)) {
+            settlements.add(new Settlement(
+                    log.id(),
+                    queue,
+                    lost.from(),
+                    lost.to(),
+                    lost.receipt(),
+                    Settlement.Outcome.REJECT,
+                    Settlement.DEFAULT_DURATION,
+                    LOST_ERROR));
+        }
+        Stream.concat(within(jobs, 0, lostFrom).stream(), within(jobs, lostTo, Long.MAX_VALUE).stream())
+                .forEach(range ->
+                        settlements.add(Settlement.of(log.id(), queue, range, Settlement.Outcome.UNDO, delayMs)));
+        return settlements;
+    }
+
+    static List<JobRange> within(List<JobRange> jobs, long from, long to) {
+        return jobs.stream()
+                .filter(range -> Math.max(from, range.from()) < Math.min(to, range.to()))
+                .map(range -> range.between(Math.max(from, range.from()), Math.min(to, range.to())))
                 .toList();
     }
 
