@@ -43,12 +43,13 @@ final class TopicAppends {
                 | WalnutException.PermissionDenied e) { // a permission may cover only the partitions
             boolean wasTopic = known.keySet().removeAll(names);
             boolean isTopic = e instanceof WalnutException.LogNotFound missing && missing.isTopic();
-boolean mayBeTopic = isTopic || e instanceof WalnutException.PermissionDenied;
-boolean learned = (mayBeTopic || wasTopic) && (learn(names) || wasTopic);
-// An unanswered attempt that named only a topic can have reached no log that still exists.
-boolean mayHaveRecords = e.mayHaveBeenApplied() && !(isTopic && !wasTopic && Set.copyOf(names).size() == 1);
-if (!learned || mayHaveRecords) {
-throw e;
+            boolean mayBeTopic = isTopic || e instanceof WalnutException.PermissionDenied;
+            boolean learned = (mayBeTopic || wasTopic) && (learn(names) || wasTopic);
+            // An unanswered attempt that named only a topic can have reached no log that still exists.
+            boolean mayHaveRecords = e.mayHaveBeenApplied()
+                    && !(isTopic && !wasTopic && Set.copyOf(names).size() == 1);
+            if (!learned || mayHaveRecords) {
+                throw e;
             }
         }
         return append.get();
