@@ -412,6 +412,23 @@ class TieredBackupTest {
     }
 
     @Test
+    void aDamagedPackInTheBackupsCostsOnlyItsRecords() throws Exception {
+        start("1h");
+        Path damaged = backups.resolve("archived").resolve(twoPacks().getLast().getFileName());
+        walnut.createLog("local");
+        walnut.append("local", randomRecord(10));
+        backUp();
+        Files.write(damaged, new byte[(int) Files.size(damaged)]);
+
+        try (Members target = new Members(1);
+                Walnut client = Walnut.connect(target.endpoints())) {
+            assertThat(restore(7, target, settings)).contains("--allow-incomplete");
+            assertThat(filesIn(restoreAndStart(target, "--allow-incomplete"))).hasSize(1);
+            assertThat(content(client, "local")).isEqualTo(content(walnut, "local"));
+        }
+    }
+
+    @Test
     void lostAndDamagedPacksArePutBackFromABackup() throws Exception {
         start("1h");
         List<Path> packs = twoPacks();

@@ -7,10 +7,7 @@ import java.util.stream.Stream;
 /** A fault of the product that a rule would find. Whoever fixes it deletes its constant, which switches the rule on. */
 public enum KnownFault {
     /** The cleaner drops entries without records, which a restore to a point between two backups needs. */
-    QUEUE_TRAFFIC_DEFEATS_RESTORE_LOG,
-
-    /** {@code restore --allow-incomplete} passes over a missing pack of a backup, but not over a damaged one. */
-    ONE_DAMAGED_PACK_BLOCKS_EVERY_RESTORE;
+    QUEUE_TRAFFIC_DEFEATS_RESTORE_LOG;
 
     /** Returns false, unless {@code -Dwalnut.fixed} lists this fault. */
     public boolean isFixed() {

@@ -6,7 +6,6 @@ import com.google.protobuf.ByteString;
 import io.walnut.cli.backup.DamagedBackupException;
 import io.walnut.node.simulation.BrokenRule;
 import io.walnut.simulation.cluster.Damage;
-import io.walnut.simulation.model.KnownFault;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.operator.BackupSet.Made;
 import io.walnut.simulation.workload.Scene;
@@ -104,11 +103,7 @@ final class DamagedBackup implements Closeable {
         } catch (DamagedBackupException e) {
             requireNamed(e, chosen);
             boolean isPack = object.startsWith("archived/");
-            check(
-                    !(allowIncomplete && isPack)
-                            || (damage != Damage.LOST && !KnownFault.ONE_DAMAGED_PACK_BLOCKS_EVERY_RESTORE.isFixed()),
-                    "--allow-incomplete restores all but a damaged pack",
-                    e::getMessage);
+            check(!(allowIncomplete && isPack), "--allow-incomplete restores all but a damaged pack", e::getMessage);
         }
         List<ModelLog> logs = scene.model.allLogs().stream()
                 .filter(log -> log.existsAt(chosen.index()))

@@ -65,6 +65,12 @@ public final class PackCopies implements AutoCloseable {
 
     /** Copies all packs that the new cluster needs. Durable on return. May be called once. */
     public void copy(Collection<Pack> packs, PackSource source) throws IOException, InterruptedException {
+        copy(packs, source, false);
+    }
+
+    /** @param skipsDamaged whether to go on without the packs for which the source throws a {@link DamagedBackupException} */
+    void copy(Collection<Pack> packs, PackSource source, boolean skipsDamaged)
+            throws IOException, InterruptedException {
         if (packs.isEmpty()) {
             if (resumed && location.isPresent()) {
                 ObjectStore target = ObjectStores.open(location.get(), ThrottleWait.TEN_MINUTES);
@@ -96,7 +102,18 @@ public final class PackCopies implements AutoCloseable {
             Pack copy = pack.ownedBy(history);
             needed.add(pack.id());
             if (!found.contains(pack.id()) || !isIntact(target, copy, pack.id().compareTo(unverified) < 0)) {
-                byte[] content = source.read(pack);
+                byte[] content;
+                try {
+                    content = source.read(pack);
+                } catch (DamagedBackupException e) {
+                    if (!skipsDamaged) {
+                        throw new DamagedBackupException(
+                                e.getMessage() + " (--allow-incomplete restores everything else)");
+                    }
+                    err.println(Printable.of("walnut: leaving out a pack: " + e.getMessage()));
+                    err.flush();
+                    return;
+                }
                 written.add(pack.id());
                 target.put(copy.name(), content);
                 verify(target, copy.name(), content);

@@ -16,8 +16,10 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -32,6 +34,9 @@ public final class Restore implements AutoCloseable {
     private final long toIndex;
     private final @Nullable Instant toTime;
 
+    /** The positions of the backups that have been compared with the one before them. */
+    private final Set<Integer> compared = new HashSet<>();
+
     /** The index counts only if there is no time. */
     Restore(Archive archive, List<BackupId> ids, long toIndex, @Nullable Instant toTime) {
         this.archive = archive;
@@ -44,7 +49,7 @@ public final class Restore implements AutoCloseable {
      * Builds the directory of a member, and returns the last entry of the old cluster in it.
      *
      * @param scratch a directory on the same file system, which the caller deletes
-     * @param allowIncomplete whether to go on without the packs that the cluster had lost before the backup
+     * @param allowIncomplete whether to go on without the packs of which no backup has a good copy
      */
     public long into(RaftOptions options, Path scratch, PackCopies copies, boolean allowIncomplete)
             throws IOException, InterruptedException {
@@ -80,7 +85,10 @@ public final class Restore implements AutoCloseable {
                             + " (--allow-incomplete restores everything else)");
                 }
             }
-            copies.copy(Collections2.filter(member.neededPacks(), pack -> present.contains(pack.id())), packs::read);
+            copies.copy(
+                    Collections2.filter(member.neededPacks(), pack -> present.contains(pack.id())),
+                    packs::read,
+                    allowIncomplete);
             copies.deleteSurplus(packs);
             member.adoptPacks();
             member.finish();
@@ -182,11 +190,20 @@ public final class Restore implements AutoCloseable {
     }
 
     /** Reads a backup whose entries are to follow those of the one before it. */
-    private Backup read(int position) throws IOException {
+    private Backup read(int position) throws IOException, InterruptedException {
         Backup backup = archive.read(ids.get(position));
         if (position > 0 && !archive.read(ids.get(position - 1)).precedes(backup.history())) {
             throw new IOException("backups " + ids.get(position - 1) + " and " + backup.id()
                     + " come from different clusters; restore one of them with --backup");
+        }
+        if (position > 0 && compared.add(position)) {
+            OptionalLong differing = BackupOverlap.differingEntry(archive, ids.get(position - 1), backup);
+            if (differing.isPresent()) {
+                throw new IOException(
+                        "backup " + backup.id() + " does not continue " + ids.get(position - 1)
+                                + ": they have different entries at index " + differing.getAsLong()
+                                + ", as when a cluster has been put back to older volumes; restore one of them with --backup, or a point that is not between them");
+            }
         }
         return backup;
     }

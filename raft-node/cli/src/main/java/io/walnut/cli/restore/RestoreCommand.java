@@ -60,7 +60,7 @@ public final class RestoreCommand implements Callable<Integer> {
 
     @Option(
             names = "--allow-incomplete",
-            description = "Restore an incomplete backup, without the packs that it lacks.")
+            description = "Restore everything but the packs that the backups lack, or that are damaged.")
     boolean allowIncomplete;
 
     @Mixin

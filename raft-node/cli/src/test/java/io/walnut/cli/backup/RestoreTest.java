@@ -10,6 +10,7 @@ import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.transport.Peer;
+import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
@@ -128,6 +129,24 @@ class RestoreTest {
         }
     }
 
+    @Test
+    void noRestoreCrossesFromOneHistoryToAnother(@TempDir Path directory) throws Exception {
+        Command shared = new Command.Create(1, "a");
+        backUp(List.of(shared, new Command.Create(2, "undone")), "complete", -1, directory);
+        DurableFiles.deleteTree(directory.resolve("wal"));
+        DurableFiles.deleteTree(directory.resolve("links"));
+        Archive archive = backUp(
+                List.of(shared, new Command.Create(3, "b"), new Command.Create(4, "c"), new Command.Create(9, "d")),
+                "complete",
+                -1,
+                directory);
+
+        try (Restore restore = new Restore(archive, archive.ids(), 0, Instant.ofEpochMilli(5))) {
+            assertThatThrownBy(() -> restore.stateWith("c", false, false, directory))
+                    .hasMessageContainingAll("does not continue", "at index 1");
+        }
+    }
+
     private static RaftOptions options(Path directory) {
         return RaftOptions.of(
                         "n1",
@@ -174,7 +193,10 @@ class RestoreTest {
                         List.of(Archive.hash(bytes))));
             }
         }
-        BackupId id = new BackupId(Instant.EPOCH, commands.size() - 1, true);
+        BackupId id = new BackupId(
+                Files.exists(directory.resolve(Archive.BACKUPS)) ? Instant.EPOCH.plusSeconds(1) : Instant.EPOCH,
+                commands.size() - 1,
+                true);
         archive.location()
                 .put(
                         Archive.BACKUPS + "/" + id,

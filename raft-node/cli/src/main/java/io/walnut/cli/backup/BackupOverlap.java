@@ -1,0 +1,50 @@
+package io.walnut.cli.backup;
+
+import io.walnut.node.raft.storage.EntryBytes;
+import io.walnut.node.raft.vote.DurableFiles;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.OptionalLong;
+
+/**
+ * Compares the entries that two successive backups both have. Copies of a cluster share their history id, and can repeat terms and indexes, so
+ * only the commands tell them apart.
+ */
+final class BackupOverlap {
+    /** Two histories differ from the point where they part, so the last entries of the earlier backup are enough. */
+    private static final int ENTRIES = 1_000;
+
+    private BackupOverlap() {}
+
+    /** Returns an entry in which the backups differ. Empty if they agree, or if they have no entry in common that could tell. */
+    static OptionalLong differingEntry(Archive archive, BackupId earlier, Backup later)
+            throws IOException, InterruptedException {
+        Backup first = archive.read(earlier);
+        Path scratch = Files.createTempDirectory("walnut-restore-");
+        try (var own = new BackupEntries(archive, scratch.resolve("earlier"));
+                var other = new BackupEntries(archive, scratch.resolve("later"))) {
+            for (long lsn = Math.max(0, earlier.index() + 1 - ENTRIES); lsn <= earlier.index(); lsn++) {
+                try {
+                    if (!command(other, later, lsn).equals(command(own, first, lsn))) {
+                        return OptionalLong.of(lsn);
+                    }
+                } catch (BackupEntries.MissingEntryException e) {
+                    // A node has trimmed or reduced it.
+                }
+            }
+            return OptionalLong.empty();
+        } catch (DamagedBackupException e) {
+            return OptionalLong.empty(); // the restore fails later if it needs that segment
+        } finally {
+            DurableFiles.deleteTree(scratch);
+        }
+    }
+
+    private static Optional<ByteBuffer> command(BackupEntries entries, Backup backup, long lsn)
+            throws IOException, InterruptedException {
+        return EntryBytes.command(entries.read(backup, lsn).payload());
+    }
+}
