@@ -367,6 +367,13 @@ public final class GrowingMap implements Activity {
         long before = countCopies(records);
         Reply<List<Stored>> reply =
                 send(random, writer, first.append.with(records, epoch())).orElse(null);
+        if (!same
+                && first.perPartition
+                && !first.append.anyRecords()
+                && (reply == null || reply.code() != Code.IDEMPOTENCY_CONFLICT)
+                && topic.grewBetween(first.beganIndex, model.index())) {
+            repeatable.remove(first); // the key may now stand for the other records
+        }
         if (reply == null || !acknowledged || !isInWindow(first) || mayMissRepeat(first)) {
             return;
         }
