@@ -100,7 +100,7 @@ public final class PageReader {
         this.commands = commands;
     }
 
-    /** Returns the index as it is now. After a snapshot has been installed, this is another object. */
+    /** Returns the state as it is now. After a snapshot has been installed, this is another object. */
     public LogStateMachine state() {
         return state.get();
     }

@@ -14,8 +14,8 @@
  * <p>Every operation fails with a {@link io.walnut.node.service.call.ServiceException}. Operations block, so a protocol calls them in
  * virtual threads. The exception is {@link io.walnut.node.service.append.AppendSequence}, which an event loop can call.
  *
- * <p>The subpackages depend on each other in one direction only. The service layer does not import gRPC, the generated protocol classes, Netty or JSON. It uses the Protobuf library only to scan
- * batches, which are stored in that encoding.
+ * <p>The subpackages depend on each other in one direction only. The service layer does not import gRPC, the generated protocol classes,
+ * Netty or JSON. It uses the Protobuf library only to scan batches, which are stored in that encoding.
  */
 @NullMarked
 package io.walnut.node.service;

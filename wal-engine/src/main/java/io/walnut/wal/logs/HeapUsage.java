@@ -2,7 +2,7 @@ package io.walnut.wal.logs;
 
 import java.util.Locale;
 
-/** How much of each kind of state the index holds, with estimates of the heap that it takes. */
+/** How much of each kind of state the state holds, with estimates of the heap that it takes. */
 public record HeapUsage(
         Amount logs,
         Amount cursors,

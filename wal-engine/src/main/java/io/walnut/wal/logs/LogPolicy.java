@@ -5,7 +5,7 @@ import java.util.EnumMap;
 import java.util.Map;
 
 /**
- * The settings of a log that the creator of commands enforces; the index only stores them. 0 means no limit.
+ * The settings of a log that the creator of commands enforces; the state only stores them. 0 means no limit.
  *
  * @param compactByKey whether {@code Command.Compact} may remove records
  * @param keepDeletesMs how long a compaction keeps a delete after removing the value that it hides; 0 for the default
@@ -13,7 +13,7 @@ import java.util.Map;
  * @param minCompactionLagMs a compaction leaves out the records that were appended less than this long ago
  * @param keepLocalMs age above which batches are archived
  * @param keepLocalBytes total length of the local batches above which the oldest ones are archived
- * @param idempotencyWindowMs how long the index recognises a new idempotency key; 0 for the default
+ * @param idempotencyWindowMs how long the state recognises a new idempotency key; 0 for the default
  */
 public record LogPolicy(
         boolean compactByKey,

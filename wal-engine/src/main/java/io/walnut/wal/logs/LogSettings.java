@@ -1,7 +1,7 @@
 package io.walnut.wal.logs;
 
 /**
- * The retention settings of a log. 0 means no limit. The index does not enforce them by itself: the owner of the clock
+ * The retention settings of a log. 0 means no limit. The state does not enforce them by itself: the owner of the clock
  * periodically calls {@code Retention.due} and applies the commands that it returns.
  *
  * @param maxAgeMs age in milliseconds above which batches are trimmed

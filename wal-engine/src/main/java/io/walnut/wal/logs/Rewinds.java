@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The occasions on which the time of the logs was set back, oldest first. Converts between the timestamps that the index stores,
+ * The occasions on which the time of the logs was set back, oldest first. Converts between the timestamps that the state stores,
  * which never decrease, and the times that users see. Without a rewind, both are the same. See ADR 36.
  *
  * <pre>
@@ -93,7 +93,7 @@ public record Rewinds(List<Step> steps) {
         return nowMs > lastMs && nowMs - lastMs >= steps.getLast().distanceMs() / divisor;
     }
 
-    // ---- values that leave the index
+    // ---- values that leave the state
 
     public LogInfo visible(LogInfo log) {
         return steps.isEmpty()

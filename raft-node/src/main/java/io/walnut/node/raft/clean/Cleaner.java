@@ -238,7 +238,7 @@ public final class Cleaner {
                 state(),
                 runs.stream().map(Run::lsns).toList(),
                 runs.stream().mapToLong(Run::batches).sum());
-        // The snapshot is taken after the live records were collected, so it needs no others. The index must not be
+        // The snapshot is taken after the live records were collected, so it needs no others. The state must not be
         // asked again after this point, because it may then lack records that the snapshot has.
         long snapshot = store.replaceSnapshots();
         store.log().purgeAllBefore(runs.getLast().lsns.to() - 1);

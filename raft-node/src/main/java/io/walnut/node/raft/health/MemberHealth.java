@@ -84,7 +84,7 @@ public final class MemberHealth {
         return disk;
     }
 
-    /** Sets what this member reports about its heap. Reading it from the index here would block while a snapshot is loaded. */
+    /** Sets what this member reports about its heap. Reading it from the state here would block while a snapshot is loaded. */
     public void reportHeap(long limitBytes, boolean nearlyFull) {
         heapLimitBytes = limitBytes;
         heapNearlyFull = nearlyFull;

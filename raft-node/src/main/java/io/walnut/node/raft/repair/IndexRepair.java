@@ -109,7 +109,7 @@ final class IndexRepair implements Job {
         if (!page.advances(request)) {
             throw new IOException("this node cannot read that part of its index either");
         }
-        // An index that was loaded from a snapshot does not know its last command.
+        // A state that was loaded from a snapshot does not know its last command.
         long lastLsn = Math.max(page.lastLsn(), store.snapshotIndex());
         return ByteString.copyFrom(new IndexPage(page.entries(), page.next(), lastLsn).encode());
     }

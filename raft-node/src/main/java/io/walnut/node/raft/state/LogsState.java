@@ -49,7 +49,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     private volatile @Nullable HeapShortage shortage;
     private final HeapBudget.Account heap = HeapBudget.OF_PROCESS.open(Long.MAX_VALUE);
 
-    /** Belongs to the current index; null until that may have files. Written under the monitor. */
+    /** Belongs to the current state; null until that may have files. Written under the monitor. */
     private volatile @Nullable IndexMaintenance maintenance;
 
     private volatile int snapshotVersion;
@@ -84,7 +84,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
         return current.state() == Future.State.SUCCESS ? current.resultNow().version() : snapshotVersion;
     }
 
-    /** Returns what keeps the files of the current index, if it can have any. */
+    /** Returns what keeps the files of the current state, if it can have any. */
     public Optional<IndexMaintenance> maintenance() {
         return Optional.ofNullable(maintenance);
     }
@@ -135,7 +135,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     }
 
     /**
-     * Returns the current index. After a snapshot has been installed, this is another object. Blocks while it is being loaded: an
+     * Returns the current state. After a snapshot has been installed, this is another object. Blocks while it is being loaded: an
      * empty or partial index would tell readers and the cleaner that records are gone.
      *
      * @throws IllegalStateException if loading has failed, which also stops the member
@@ -153,7 +153,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
         }
     }
 
-    /** Adds a listener to the current index and all later ones. */
+    /** Adds a listener to the current state and all later ones. */
     public void addListener(LogStateMachine.Listener listener) {
         listeners.add(listener);
     }

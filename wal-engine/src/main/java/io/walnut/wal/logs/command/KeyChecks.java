@@ -7,7 +7,7 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the creator of a command has looked up about the keys of a batch. Applying a command reads no file, so the index only checks
+ * What the creator of a command has looked up about the keys of a batch. Applying a command reads no file, so the state only checks
  * that these results still hold. Needs version 3 of the state.
  *
  * @param fingerprints the {@link #fingerprint} of each key in the batch, as little-endian i32. Null if the batch may have any key

@@ -78,7 +78,7 @@ public final class DeletedLogs {
     }
 
     /**
-     * Lets readers find the newest deleted log of a name, in place of any other. This is not a command: it is for an index that was
+     * Lets readers find the newest deleted log of a name, in place of any other. This is not a command: it is for a state that was
      * loaded from a backup, and that is only read afterwards.
      */
     public void reveal(String name) {

@@ -22,7 +22,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether the heap has room for what a command would add to the index. The decision is made before the command is
+ * Decides whether the heap has room for what a command would add to the state. The decision is made before the command is
  * written, because replicas may have different heaps and must still apply every command alike. Any thread may ask.
  *
  * <pre>
@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A settlement cannot be refused, although it may split a range of jobs and add an error. Each job therefore counts with its largest
  * size from its first delivery on, and {@link #roomForJobs} keeps all jobs together within half of the limit.
  *
- * @param bytes the heap that the index may take
+ * @param bytes the heap that the state may take
  */
 public record HeapLimit(long bytes) {
     private static final int MANY_RANGES = 1000;

@@ -46,7 +46,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps the index files of a {@link LogStateMachine}: moves batches from the heap into files, counts what commands have removed from them,
- * and merges, repairs and deletes them. It has no thread; the owner of the index calls {@link #step}. Nothing here delays a command
+ * and merges, repairs and deletes them. It has no thread; the owner of the state calls {@link #step}. Nothing here delays a command
  * for longer than it takes to update one log in memory. Thread-safe. See ADR 37.
  */
 public final class IndexMaintenance implements Closeable {
@@ -90,16 +90,16 @@ public final class IndexMaintenance implements Closeable {
         /** Returns a page of one of them. */
         IndexPage read(IndexPage.Request request) throws IOException;
 
-        /** Returns when the command at this LSN has been applied to the index that is being repaired. */
+        /** Returns when the command at this LSN has been applied to the state that is being repaired. */
         void awaitApplied(long lsn) throws IOException;
     }
 
     /**
-     * Gives an index a directory for its files. Must be called before an index that has files is read, because it also loads the logs that are in layers. Changes nothing in the directory, except
+     * Gives a state a directory for its files. Must be called before a state that has files is read, because it also loads the logs that are in layers. Changes nothing in the directory, except
      * that it links files into it; the first step deletes the index files that are not needed.
      *
      * @param storage stays open when this object is closed. It may also contain other files
-     * @param snapshot the directory from which to take the files that the index names and the storage lacks, or null
+     * @param snapshot the directory from which to take the files that the state names and the storage lacks, or null
      * @param heapBatches see {@link #HEAP_BATCHES}
      * @param wake called from any thread, often with a lock held, when there is work for {@link #step}
      */
@@ -139,7 +139,7 @@ public final class IndexMaintenance implements Closeable {
         return state.version() < StateVersion.INDEX_FILES && state.batches().inHeap() / UPGRADE_FACTOR >= heapBatches;
     }
 
-    /** Sets which files must not be deleted although the index no longer uses them, because a saved image names them. */
+    /** Sets which files must not be deleted although the state no longer uses them, because a saved image names them. */
     public void keep(Collection<String> names) {
         kept = Set.copyOf(names);
         mayDelete = true;
@@ -259,7 +259,7 @@ public final class IndexMaintenance implements Closeable {
     }
 
     /**
-     * Corrects the number of dead batches in a file. It is too low if the index was saved before a removal had been counted, and the
+     * Corrects the number of dead batches in a file. It is too low if the state was saved before a removal had been counted, and the
      * file would then never be rewritten.
      */
     private void countDead(IndexFile file, IntConsumer pace) {
@@ -614,7 +614,7 @@ public final class IndexMaintenance implements Closeable {
         }
     }
 
-    /** Verifies the files of an index that was loaded from an image and is not in use. Describes the worst damage, if there is any. */
+    /** Verifies the files of a state that was loaded from an image and is not in use. Describes the worst damage, if there is any. */
     public static Optional<String> findDamage(LogStateMachine loaded, Storage storage) throws IOException {
         Optional<String> found = Optional.empty();
         try (var directory = new IndexDirectory(storage, () -> {})) {

@@ -684,7 +684,7 @@ public final class LogState extends BatchIndex {
         }
     }
 
-    /** Adjusts the times that are not timestamps of the index. */
+    /** Adjusts the times that are not timestamps of the state. */
     public synchronized void rewind(Rewinds.Step step) {
         if (extras != null) {
             extras.cursors.rewind(step);
