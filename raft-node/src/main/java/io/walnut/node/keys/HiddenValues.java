@@ -3,8 +3,8 @@ package io.walnut.node.keys;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.TopicInfo;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.machine.LogStateMachine;
@@ -49,7 +49,7 @@ public final class HiddenValues {
     }
 
     /** Returns the declared topic with several partitions to which a log belongs. */
-    public static Optional<TopicInfo> topicOf(LogStateMachine state, long logId) {
+    public static Optional<KnownTopic> topicOf(LogStateMachine state, long logId) {
         return state.logs()
                 .describe(logId)
                 .flatMap(log -> state.topics().of(log.name()))
@@ -59,7 +59,7 @@ public final class HiddenValues {
     /** Returns the offsets of the candidates that hide a value, or may do so. */
     public Set<Long> hiding(long logId, List<Candidate> candidates) throws IOException {
         LogStateMachine state = this.state.get();
-        TopicInfo topic = topicOf(state, logId).orElse(null);
+        KnownTopic topic = topicOf(state, logId).orElse(null);
         Set<Long> hiding = new HashSet<>();
         if (topic == null) {
             return hiding;

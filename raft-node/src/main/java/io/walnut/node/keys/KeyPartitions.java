@@ -1,7 +1,7 @@
 package io.walnut.node.keys;
 
 import io.walnut.client.PartitionedLog;
-import io.walnut.wal.logs.TopicInfo;
+import io.walnut.wal.logs.KnownTopic;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -23,7 +23,7 @@ public final class KeyPartitions {
     }
 
     /** Returns the partitions whose records of a key count. */
-    public static List<Integer> searched(TopicInfo topic, ByteBuffer key) {
+    public static List<Integer> searched(KnownTopic topic, ByteBuffer key) {
         return topic.partitions() <= MAX_SEARCHED
                 ? IntStream.range(0, topic.partitions()).boxed().toList()
                 : topic.state().sizes().stream()

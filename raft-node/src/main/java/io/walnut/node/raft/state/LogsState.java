@@ -136,7 +136,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
 
     /**
      * Returns the current state. After a snapshot has been installed, this is another object. Blocks while it is being loaded: an
-     * empty or partial index would tell readers and the cleaner that records are gone.
+     * empty or partial state would tell readers and the cleaner that records are gone.
      *
      * @throws IllegalStateException if loading has failed, which also stops the member
      */

@@ -12,19 +12,19 @@ import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.task.Environment;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.StateVersion;
-import io.walnut.wal.logs.TopicInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.command.LogSeries;
-import io.walnut.wal.logs.machine.Topics;
+import io.walnut.wal.logs.machine.TopicTable;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.MalformedRecordException;
@@ -76,7 +76,7 @@ public final class KeyLookups {
             throws ServiceException {
         NewBatch.Keys keys = batch.keys();
         NewBatch.TopicPart part = keys.topic();
-        TopicInfo topic = part == null ? null : topicOf(call, batch);
+        KnownTopic topic = part == null ? null : topicOf(call, batch);
         if (!batch.hasKeys() && !policy.compactByKey() && topic == null) {
             return KeyChecks.NONE;
         }
@@ -115,9 +115,9 @@ public final class KeyLookups {
     }
 
     /** Returns the topic to which the epoch and the keys of a batch apply, or null if they apply only to its log. */
-    private @Nullable TopicInfo topicOf(CallContext call, NewBatch batch) throws ServiceException {
-        Topics all = replica.topics();
-        TopicInfo topic = all.areStored() && (batch.hasKeys() || batch.writerEpoch() != Command.NO_EPOCH)
+    private @Nullable KnownTopic topicOf(CallContext call, NewBatch batch) throws ServiceException {
+        TopicTable all = replica.topics();
+        KnownTopic topic = all.areStored() && (batch.hasKeys() || batch.writerEpoch() != Command.NO_EPOCH)
                 ? all.of(batch.log()).orElse(null)
                 : null;
         if (topic == null) {
@@ -138,7 +138,7 @@ public final class KeyLookups {
     }
 
     /** Differs from the id of every log. */
-    private static long scopeOf(TopicInfo topic) {
+    private static long scopeOf(KnownTopic topic) {
         return -topic.id();
     }
 
@@ -158,7 +158,7 @@ public final class KeyLookups {
         }
     }
 
-    private Found find(CallContext call, LogInfo log, @Nullable TopicInfo topic, ByteBuffer key, NewBatch.Keys keys)
+    private Found find(CallContext call, LogInfo log, @Nullable KnownTopic topic, ByteBuffer key, NewBatch.Keys keys)
             throws ServiceException {
         LogLookup.requireCompacted(replica, log);
         long expected = keys.keyOffset();
@@ -252,7 +252,7 @@ public final class KeyLookups {
     }
 
     /** Returns the first append with the idempotency key of a batch through the name of a topic, while the key is in use. */
-    public Optional<FirstAppend> first(CallContext call, TopicInfo topic, NewBatch batch) throws ServiceException {
+    public Optional<FirstAppend> first(CallContext call, KnownTopic topic, NewBatch batch) throws ServiceException {
         return first(call, scopeOf(topic), batch);
     }
 

@@ -6,8 +6,8 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.state.LogReplica;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.TopicInfo;
 import io.walnut.wal.logs.command.LogSeries;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -45,19 +45,19 @@ public final class TopicKeys {
     }
 
     /** Returns the topic that a series stood for when it was looked up. It may have grown since. */
-    public TopicInfo topic(LogSeries series) throws ServiceException {
+    public KnownTopic topic(LogSeries series) throws ServiceException {
         return replica.topics()
                 .find(series.name())
                 .filter(topic -> topic.id() == series.firstLogId())
                 .orElseThrow(() -> ServiceException.deleted(series.name()));
     }
 
-    public LogInfo partition(TopicInfo topic, int number) throws ServiceException {
+    public LogInfo partition(KnownTopic topic, int number) throws ServiceException {
         return replica.find(topic.partition(number)).orElseThrow(() -> ServiceException.deleted(topic.name()));
     }
 
     /** Returns the newest record of a key in each partition that has one, the newest of all first. */
-    public List<Write> writes(TopicInfo topic, ByteBuffer key, long deadlineNanos) throws ServiceException {
+    public List<Write> writes(KnownTopic topic, ByteBuffer key, long deadlineNanos) throws ServiceException {
         while (true) {
             List<Write> writes = new ArrayList<>();
             for (int partition : KeyPartitions.searched(topic, key)) {
@@ -84,7 +84,7 @@ public final class TopicKeys {
         }
     }
 
-    public Optional<Write> write(TopicInfo topic, int partition, ByteBuffer key, long deadlineNanos)
+    public Optional<Write> write(KnownTopic topic, int partition, ByteBuffer key, long deadlineNanos)
             throws ServiceException {
         if (replica.environment().nanoTime() - deadlineNanos > 0 && topic.partitions() > 1) {
             throw ServiceException.unavailable("the search for keys in the " + topic.partitions() + " partitions of '"

@@ -23,13 +23,13 @@ import io.walnut.node.service.state.CreatedLog;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.topic.TopicOperations;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
-import io.walnut.wal.logs.TopicInfo;
 import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
@@ -129,7 +129,7 @@ public final class QueueOperations {
             ArgumentChecks.checkCursorName(queue);
             shares.authorize(call, ServiceOperation.CONFIGURE_QUEUE, queue);
             LogSeries series = lookup.resolveAtLeader(call, TopicName.of(name));
-            Optional<TopicInfo> topic = series.count() > 0 && replica.topics().areStored()
+            Optional<KnownTopic> topic = series.count() > 0 && replica.topics().areStored()
                     ? replica.topics().find(name)
                     : Optional.empty();
             Optional<QueueSettings> ofTopic =

@@ -27,7 +27,7 @@ import io.walnut.wal.logs.machine.KnownProducers;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.logs.machine.Logs;
 import io.walnut.wal.logs.machine.Queues;
-import io.walnut.wal.logs.machine.Topics;
+import io.walnut.wal.logs.machine.TopicTable;
 import io.walnut.wal.logs.machine.Transactions;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.record.BatchView;
@@ -244,7 +244,7 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     }
 
     @Override
-    public Topics topics() {
+    public TopicTable topics() {
         return pages.state().topics();
     }
 

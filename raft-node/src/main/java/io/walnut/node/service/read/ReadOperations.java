@@ -20,8 +20,8 @@ import io.walnut.node.service.state.LogWatch;
 import io.walnut.node.service.state.TailWaiters;
 import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.node.task.Environment;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.TopicInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import java.nio.ByteBuffer;
@@ -219,7 +219,7 @@ public final class ReadOperations {
                 + Longs.min(timeout.toNanos(), MAX_GROWTH_WAIT.toNanos(), call.remainingNanos() / 2);
         call.reserveForWaiting(1);
         try (LogWatch first = tails.watch(
-                replica.topics().find(topic).stream().map(TopicInfo::id).toList())) {
+                replica.topics().find(topic).stream().map(KnownTopic::id).toList())) {
             while (replica.topics().partitions(topic) == partitions && environment.nanoTime() - endNanos < 0) {
                 boolean _ = first.awaitChange(Duration.ofNanos(endNanos - environment.nanoTime()));
             }

@@ -17,7 +17,7 @@ import io.walnut.wal.logs.machine.KnownProducers;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.logs.machine.Logs;
 import io.walnut.wal.logs.machine.Queues;
-import io.walnut.wal.logs.machine.Topics;
+import io.walnut.wal.logs.machine.TopicTable;
 import io.walnut.wal.logs.machine.Transactions;
 import io.walnut.wal.logs.state.CursorState;
 import java.nio.ByteBuffer;
@@ -98,7 +98,7 @@ public interface LogReplica {
 
     Queues queues();
 
-    Topics topics();
+    TopicTable topics();
 
     /** Returns the number of records between the start and the end of a log that compactions and aborts have removed. */
     long compactedRecords(long logId);

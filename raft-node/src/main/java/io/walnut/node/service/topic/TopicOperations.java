@@ -17,12 +17,12 @@ import io.walnut.node.service.log.TopicPosition;
 import io.walnut.node.service.log.WebHook;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
-import io.walnut.wal.logs.TopicInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.state.CursorState;
@@ -320,14 +320,14 @@ public final class TopicOperations {
     }
 
     /** A part of {@link #numbered}. */
-    public record Numbered(List<TopicInfo> topics, Optional<String> nextAfter) {}
+    public record Numbered(List<KnownTopic> topics, Optional<String> nextAfter) {}
 
     /** Lists the names that have a log {@code NAME/0}. Before the state stores topics, it shows what the switch would store. */
     public Numbered numbered(CallContext call, String after) throws ServiceException {
         return calls.run(call, ServiceOperation.LIST, "", () -> {
             lookup.barrier(call, Consistency.LINEARIZABLE);
             List<String> next = new ArrayList<>();
-            List<TopicInfo> found = replica.topics().preview(after, LOGS_PER_PAGE, next::add).stream()
+            List<KnownTopic> found = replica.topics().preview(after, LOGS_PER_PAGE, next::add).stream()
                     .filter(topic -> !topic.partition(0).startsWith(ServiceOperation.INTERNAL_PREFIX)
                             && call.may(ServiceOperation.DESCRIBE, topic.partition(0)))
                     .toList();

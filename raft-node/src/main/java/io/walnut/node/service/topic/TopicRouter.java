@@ -19,10 +19,10 @@ import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.state.LogReplica;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
-import io.walnut.wal.logs.TopicInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.LogSeries;
@@ -193,7 +193,7 @@ public final class TopicRouter {
             return new TopicRoute(
                     series, partitions(batch, items, new Placement(series.count(), -1)), List.of(), scope);
         }
-        TopicInfo topic = keys.topic(series);
+        KnownTopic topic = keys.topic(series);
         var current = new LogSeries(topic.name(), topic.id(), topic.partitions());
         long deadlineNanos = wait.lookupDeadlineNanos(call);
         var placement = new Placement(
@@ -235,7 +235,7 @@ public final class TopicRouter {
 
     /** A key stays in its partition when it is changed under a condition, so its offsets tell such changes apart. */
     private int partitionOfCondition(
-            CallContext call, TopicInfo topic, NewBatch batch, boolean scoped, long deadlineNanos)
+            CallContext call, KnownTopic topic, NewBatch batch, boolean scoped, long deadlineNanos)
             throws ServiceException {
         ByteBuffer key = batch.keys().conditionKey();
         if (key == null || topic.partitions() == 1) {
@@ -293,7 +293,7 @@ public final class TopicRouter {
      */
     private Optional<TopicRoute> repeatByPartitions(
             CallContext call,
-            TopicInfo topic,
+            KnownTopic topic,
             NewBatch batch,
             RecordItems items,
             int conditional,
@@ -336,7 +336,7 @@ public final class TopicRouter {
      *     gives it the same records as the first attempt
      */
     private TopicRoute withCopies(
-            TopicInfo topic,
+            KnownTopic topic,
             TopicRoute route,
             RecordItems items,
             IntPredicate searched,
@@ -384,7 +384,7 @@ public final class TopicRouter {
         if (series.count() == 0) {
             found = replica.newestRecord(home, key, deadlineNanos).map(record -> new Found(home.name(), record));
         } else {
-            TopicInfo topic = keys.topic(series);
+            KnownTopic topic = keys.topic(series);
             LogCatalog.authorize(
                     call,
                     ServiceOperation.READ,

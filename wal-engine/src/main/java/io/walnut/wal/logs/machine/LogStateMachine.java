@@ -92,7 +92,7 @@ public final class LogStateMachine {
     final LogsById byId = new LogsById(images);
     final NeededLsns needed = new NeededLsns();
     private final Logs logs = new Logs(this);
-    private final Topics topics = new Topics(this);
+    private final TopicTable topics = new TopicTable(this);
     final TopicCommands topicCommands = new TopicCommands(this);
     final TopicCursors topicCursors = new TopicCursors(this, topicCommands);
     final CursorCommands cursors = new CursorCommands(byId);
@@ -721,7 +721,7 @@ public final class LogStateMachine {
         return new Backlogs(this);
     }
 
-    public Topics topics() {
+    public TopicTable topics() {
         return topics;
     }
 

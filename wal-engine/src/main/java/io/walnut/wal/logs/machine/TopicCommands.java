@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class TopicCommands {
     private final LogStateMachine state;
-    private final Topics topics;
+    private final TopicTable topics;
 
     TopicCommands(LogStateMachine state) {
         this.state = state;

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /** Creates, changes and removes the cursors and queues of a topic, in all partitions or none. Used by the applying thread. */
 final class TopicCursors {
     private final LogStateMachine state;
-    private final Topics topics;
+    private final TopicTable topics;
     private final TopicCommands entries;
 
     TopicCursors(LogStateMachine state, TopicCommands entries) {

@@ -2,13 +2,13 @@ package io.walnut.wal.logs.machine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.StateVersion;
-import io.walnut.wal.logs.TopicInfo;
 import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.FirstAppend;
@@ -36,7 +36,7 @@ class TopicStateTest {
 
     @AfterEach
     void theStateIsSoundAndSurvivesARestart() throws Exception {
-        List<TopicInfo> before = logs.state.topics().preview("", 10_000, _ -> {});
+        List<KnownTopic> before = logs.state.topics().preview("", 10_000, _ -> {});
         assertThat(logs.state.check()).isEmpty();
         logs.restart();
         assertThat(logs.state.topics().preview("", 10_000, _ -> {})).isEqualTo(before);
@@ -203,14 +203,14 @@ class TopicStateTest {
             accept(new Command.Create(10 + number, "account/" + number));
         }
         accept(new Command.ConfigureSeries(series("account"), Map.of(), "walnut.webhook_key=json:/id\n"));
-        List<TopicInfo> shown = logs.state.topics().preview("", 100, _ -> {});
+        List<KnownTopic> shown = logs.state.topics().preview("", 100, _ -> {});
 
         accept(new Command.Upgrade(StateVersion.STORED_TOPICS));
 
         assertThat(logs.state.topics().preview("", 100, _ -> {})).isEqualTo(shown);
         assertThat(shown)
                 .filteredOn(topic -> topic.state().declared())
-                .extracting(TopicInfo::name)
+                .extracting(KnownTopic::name)
                 .containsExactly("grown", "old");
         assertThat(topic("grown").sizes()).containsExactly(3, 2);
         assertThat(logs.state.logs().cursors("grown/2")).containsOnlyKeys("all");

@@ -1,8 +1,8 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.StateVersion;
-import io.walnut.wal.logs.TopicInfo;
 import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.LogSeries;
@@ -18,11 +18,11 @@ import org.jspecify.annotations.Nullable;
  * Reads the topics of a state. A topic is the logs {@code NAME/0}, {@code NAME/1} and so on, up to the first missing number, even if there
  * is also a log {@code NAME}. Before {@link StateVersion#STORED_TOPICS}, the answers come from {@link TopicGuess}. Does no I/O. Thread-safe.
  */
-public final class Topics {
+public final class TopicTable {
     private final LogStateMachine state;
     final TopicGuess guess;
 
-    Topics(LogStateMachine state) {
+    TopicTable(LogStateMachine state) {
         this.state = state;
         this.guess = new TopicGuess(state);
     }
@@ -32,9 +32,9 @@ public final class Topics {
         return state.version() >= StateVersion.STORED_TOPICS;
     }
 
-    public Optional<TopicInfo> find(String name) {
+    public Optional<KnownTopic> find(String name) {
         return Optional.ofNullable(first(name))
-                .map(first -> new TopicInfo(name, first.id, areStored() ? first.topic() : guess.recent(name, first)));
+                .map(first -> new KnownTopic(name, first.id, areStored() ? first.topic() : guess.recent(name, first)));
     }
 
     /** Returns the number of partitions, or 0. For an older state, this is quicker than {@link #find}. */
@@ -44,7 +44,7 @@ public final class Topics {
     }
 
     /** Returns the topic of which a log is a partition. */
-    public Optional<TopicInfo> of(String log) {
+    public Optional<KnownTopic> of(String log) {
         int number = LogName.partitionNumber(log);
         return number < 0 ? Optional.empty() : find(LogName.parent(log)).filter(topic -> number < topic.partitions());
     }
@@ -53,7 +53,7 @@ public final class Topics {
      * Returns the topics whose partition 0 comes after a name, as they are or as the switch would store them. Looks at up to {@code limit}
      * logs, and passes the name of the last one to {@code next} unless there are no more.
      */
-    public List<TopicInfo> preview(String after, int limit, Consumer<String> next) {
+    public List<KnownTopic> preview(String after, int limit, Consumer<String> next) {
         List<LogState> logs = state.byName.list("", after, limit);
         if (logs.size() == limit) {
             next.accept(logs.getLast().name());
@@ -62,7 +62,7 @@ public final class Topics {
                 .filter(log -> LogName.partitionNumber(log.name()) == 0)
                 .map(first -> {
                     String name = LogName.parent(first.name());
-                    return new TopicInfo(name, first.id, areStored() ? first.topic() : guess.atSwitch(name, first));
+                    return new KnownTopic(name, first.id, areStored() ? first.topic() : guess.atSwitch(name, first));
                 })
                 .toList();
     }

@@ -5,7 +5,7 @@ package io.walnut.wal.logs;
  *
  * @param id the id of partition 0
  */
-public record TopicInfo(String name, long id, TopicState state) {
+public record KnownTopic(String name, long id, TopicState state) {
     public int partitions() {
         return state.partitions();
     }
