@@ -104,8 +104,6 @@
     <!-- The same for the nodes and commands that the chaos tests start, in the slow suites too. Benchmarks set it to nothing. -->
     <processes.jvm.args>-XX:TieredStopAtLevel=1</processes.jvm.args>
     <testRunTimeoutSeconds>2400</testRunTimeoutSeconds>
-    <!-- The later modules wait for the engine and the node, so the quick tests of these two use two JVMs. -->
-    <quickTests.forks>2</quickTests.forks>
     <quickTests.args>${surefire.brief.args}</quickTests.args>
   </properties>
 
@@ -755,7 +753,6 @@
         <module>chaos-tests/kafka-clients</module>
       </modules>
       <properties>
-        <quickTests.forks>1</quickTests.forks>
         <quickTests.args/>
         <excludedTestTags>${otherTestTags}</excludedTestTags>
         <agentTests.phase>test</agentTests.phase>
@@ -769,7 +766,6 @@
         <module>chaos-tests/kafka-clients</module>
       </modules>
       <properties>
-        <quickTests.forks>1</quickTests.forks>
         <quickTests.args/>
         <includedTestTags>${fullTestTags}</includedTestTags>
         <excludedTestTags>${otherTestTags}</excludedTestTags>
@@ -813,7 +809,6 @@
         </property>
       </activation>
       <properties>
-        <quickTests.forks>1</quickTests.forks>
         <quickTests.args/>
         <excludedTestTags>${otherTestTags}</excludedTestTags>
         <agentTests.phase>test</agentTests.phase>
@@ -890,7 +885,6 @@
     <profile>
       <id>slow</id>
       <properties>
-        <quickTests.forks>1</quickTests.forks>
         <quickTests.args/>
         <includedTestTags>slow</includedTestTags>
         <agentTests.phase>test</agentTests.phase>

@@ -192,7 +192,6 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
-          <forkCount>${quickTests.forks}</forkCount>
           <argLine>${surefire.jvm.args} ${surefire.brief.args}</argLine>
         </configuration>
       </plugin>
@@ -368,7 +367,6 @@
               <test>${ratis.suites}</test>
               <!-- As our nodes have it: Ratis takes a follower's entries in the common pool, and a test of it blocks a thread of that. -->
               <argLine>${surefire.jvm.args} -Djava.util.concurrent.ForkJoinPool.common.parallelism=4</argLine>
-              <forkCount>1</forkCount>
               <reuseForks>false</reuseForks>
               <forkedProcessTimeoutInSeconds>1200</forkedProcessTimeoutInSeconds>
               <reportsDirectory>${project.build.directory}/ratis-suites-${walnut.ratis.log}</reportsDirectory>

@@ -95,7 +95,6 @@
             <id>default-test</id>
             <configuration>
               <excludedGroups>${excludedTestTags},jazzer,lincheck</excludedGroups>
-              <forkCount>${quickTests.forks}</forkCount>
               <argLine>${surefire.jvm.args} ${quickTests.args}</argLine>
             </configuration>
           </execution>
@@ -118,7 +117,6 @@
             </goals>
             <configuration>
               <!-- One thread runs at a time in each. -->
-              <forkCount>${lincheck.forks}</forkCount>
               <!-- The longest, that of tails, goes first. -->
               <runOrder>reversealphabetical</runOrder>
               <!-- Without Logback: its mail appender cannot be rewritten, and Lincheck then takes minutes to rewrite all classes one by one. -->

@@ -26,7 +26,8 @@ public final class OtherProcess {
                         classes.toString(),
                         OtherProcess.class.getName(),
                         lockFile.toString())
-                .inheritIO()
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .redirectError(ProcessBuilder.Redirect.INHERIT)
                 .start()
                 .waitFor();
         return switch (exit) {
