@@ -44,7 +44,7 @@ final class FinalChecks {
             "RangeCache",
             "RateLimiter.accounts",
             "TopicGuess.large",
-            "TopicKeys.questioned",
+            "TopicKeys.acceptedFromNanos",
             "TierProblems.suspects",
             "PackRewriter.suspects",
             "PackRewriter.due",

@@ -2,6 +2,7 @@ package io.walnut.node.keys;
 
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.read.RecordScan;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
@@ -14,16 +15,19 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.TimeoutException;
+import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 /**
  * Finds the deletes and expired records that hide an older value in another partition of their topic. A compaction must keep those. It
@@ -59,12 +63,64 @@ public final class HiddenValues {
     /** Returns the offsets of the candidates that hide a value, or may do so. */
     public Set<Long> hiding(long logId, List<Candidate> candidates) throws IOException {
         LogStateMachine state = this.state.get();
-        KnownTopic topic = topicOf(state, logId).orElse(null);
         Set<Long> hiding = new HashSet<>();
-        if (topic == null) {
-            return hiding;
+        for (Search search : searches(state, logId, candidates)) {
+            // An open transaction hides records that may have any key, and that may be older than a candidate.
+            long stable = state.transactions().stableOffset(search.other.id()).orElse(search.other.endOffset());
+            Optional<WriteOrder> unstable = state.batches().locate(search.other.id(), stable, 1).stream()
+                    .findFirst()
+                    .map(batch -> new WriteOrder(batch.lsn(), false, 0));
+            try {
+                for (Hashed each : unstable.isEmpty() ? List.<Hashed>of() : search.sorted) {
+                    if (isAfter(state, logId, each.record, unstable)) {
+                        hiding.add(each.record.offset);
+                    }
+                }
+                eachOlderValue(state, logId, search, (record, _) -> hiding.add(record.offset));
+            } catch (TimeoutException | PageReader.UnreadableException e) {
+                search.sorted.forEach(each -> hiding.add(each.record.offset));
+            }
         }
-        // In the order of the key files, so that many candidates cost one pass through each.
+        return hiding;
+    }
+
+    /**
+     * Returns the offsets of the values that the candidates hide, by the ids of their logs. Includes those of open transactions.
+     *
+     * @param candidates at most one for each key
+     */
+    Map<Long, SortedSet<Long>> hiddenBy(PageReader pages, long logId, List<Candidate> candidates)
+            throws IOException, TimeoutException {
+        LogStateMachine state = this.state.get();
+        Map<Long, SortedSet<Long>> hidden = new TreeMap<>();
+        Map<ByteBuffer, Candidate> byKey = new HashMap<>();
+        candidates.forEach(record -> byKey.put(record.key, record));
+        for (Search search : searches(state, logId, candidates)) {
+            long otherId = search.other.id();
+            SortedSet<Long> offsets = new TreeSet<>();
+            long stable = state.transactions().stableOffset(otherId).orElse(search.other.endOffset());
+            long _ = new RecordScan(pages, otherId).visit(stable, search.other.endOffset(), (offset, record, _) -> {
+                ByteBuffer key = record.key();
+                Candidate own = key == null || record.deletes() ? null : byKey.get(key);
+                if (own != null && isAfter(state, logId, own, WriteOrder.of(state, otherId, offset, true))) {
+                    offsets.add(offset);
+                }
+                return true;
+            });
+            eachOlderValue(state, logId, search, (_, offset) -> offsets.add(offset));
+            hidden.put(otherId, offsets);
+        }
+        return hidden;
+    }
+
+    /** The keys to look for in another partition. They are in the order of the key files, so that many cost one pass through each. */
+    private record Search(LogInfo other, List<Hashed> sorted) {}
+
+    private static List<Search> searches(LogStateMachine state, long logId, List<Candidate> candidates) {
+        KnownTopic topic = topicOf(state, logId).orElse(null);
+        if (topic == null) {
+            return List.of();
+        }
         List<Hashed> sorted = candidates.stream()
                 .map(record -> new Hashed(KeyHash.of(record.key), record))
                 .sorted(Comparator.comparing(Hashed::hash))
@@ -78,54 +134,44 @@ public final class HiddenValues {
                             .computeIfAbsent(number, _ -> new ArrayList<>())
                             .add(each)));
         }
-        for (var partition : byPartition.entrySet()) {
-            LogInfo other =
-                    state.logs().describe(topic.partition(partition.getKey())).orElse(null);
-            if (other != null
-                    && other.id() != logId
-                    && state.logs().policy(other.id()).compactByKey()) {
-                search(state, logId, other, partition.getValue(), hiding);
-            }
-        }
-        return hiding;
+        List<Search> searches = new ArrayList<>();
+        byPartition.forEach((number, itsKeys) -> state.logs()
+                .describe(topic.partition(number))
+                .filter(other ->
+                        other.id() != logId && state.logs().policy(other.id()).compactByKey())
+                .ifPresent(other -> searches.add(new Search(other, itsKeys))));
+        return searches;
     }
 
-    private void search(LogStateMachine state, long logId, LogInfo other, List<Hashed> sorted, Set<Long> hiding)
-            throws IOException {
-        // An open transaction hides records that may have any key, and that may be older than a candidate.
-        long stable = state.transactions().stableOffset(other.id()).orElse(other.endOffset());
-        Optional<WriteOrder> unstable = state.batches().locate(other.id(), stable, 1).stream()
-                .findFirst()
-                .map(batch -> new WriteOrder(batch.lsn(), false, 0));
+    /** Counts an expired value too. Its own compaction removes it, and until then a corrected clock could revive it. */
+    private void eachOlderValue(LogStateMachine state, long logId, Search search, ObjLongConsumer<Candidate> found)
+            throws IOException, TimeoutException {
+        long otherId = search.other.id();
         try {
             long[] offsets = keys.newestOffsets(
-                    other.id(), sorted.stream().map(Hashed::hash).toList(), deadlineNanos());
+                    otherId, search.sorted.stream().map(Hashed::hash).toList(), deadlineNanos());
             for (int i = 0; i < offsets.length; i++) {
-                Candidate record = sorted.get(i).record;
-                if (offsets[i] != KeyChecks.ABSENT || unstable.isPresent()) {
-                    Optional<WriteOrder> value =
-                            offsets[i] == KeyChecks.ABSENT ? Optional.empty() : value(state, other, record.key);
-                    WriteOrder.of(state, logId, record.offset, record.isValue)
-                            .filter(own -> Stream.concat(value.stream(), unstable.stream())
-                                    .anyMatch(older -> older.compareTo(own) < 0))
-                            .ifPresent(_ -> hiding.add(record.offset));
+                Candidate record = search.sorted.get(i).record;
+                RecordPage.Run value = offsets[i] == KeyChecks.ABSENT
+                        ? null
+                        : keys.newest(otherId, record.key, deadlineNanos()).orElse(null);
+                if (value != null
+                        && isAfter(state, logId, record, WriteOrder.of(state, otherId, value.baseOffset(), true))) {
+                    found.accept(record, value.baseOffset());
                 }
             }
-        } catch (TimeoutException | PageReader.UnreadableException e) {
-            sorted.forEach(each -> hiding.add(each.record.offset));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("this node is stopping");
         }
     }
 
-    /** Counts an expired value too. Its own compaction removes it, and until then a corrected clock could revive it. */
-    private Optional<WriteOrder> value(LogStateMachine state, LogInfo log, ByteBuffer key)
-            throws IOException, TimeoutException, InterruptedException {
-        Optional<RecordPage.Run> newest = keys.newest(log.id(), key, deadlineNanos());
-        return newest.isEmpty()
-                ? Optional.empty()
-                : WriteOrder.of(state, log.id(), newest.get().baseOffset(), true);
+    private static boolean isAfter(LogStateMachine state, long logId, Candidate record, Optional<WriteOrder> other)
+            throws IOException {
+        return other.isPresent()
+                && WriteOrder.of(state, logId, record.offset, record.isValue)
+                        .filter(own -> other.get().compareTo(own) < 0)
+                        .isPresent();
     }
 
     private long deadlineNanos() {

@@ -15,6 +15,7 @@ public final class RecordScan {
     private final PageReader pages;
     private final long logId;
     private boolean skippedRecords;
+    private boolean skipsLosses;
 
     public interface Visitor {
         /** Returns false to stop in front of this record. */
@@ -24,6 +25,12 @@ public final class RecordScan {
     public RecordScan(PageReader pages, long logId) {
         this.pages = pages;
         this.logId = logId;
+    }
+
+    /** Makes this scan pass over the records whose loss an operator has accepted. */
+    public RecordScan skippingLosses() {
+        skipsLosses = true;
+        return this;
     }
 
     /** Returns whether there were records that the codec does not understand. They are not visited. */
@@ -75,11 +82,12 @@ public final class RecordScan {
             return pages.read(logId, query);
         } catch (PageReader.UnreadableException e) {
             if (e.getCause() instanceof AcceptedLossException
-                    && pages.state()
-                            .keys()
-                            .idempotencyLog()
-                            .filter(log -> log.id() == logId)
-                            .isPresent()) {
+                    && (skipsLosses
+                            || pages.state()
+                                    .keys()
+                                    .idempotencyLog()
+                                    .filter(log -> log.id() == logId)
+                                    .isPresent())) {
                 return Optional.of(RecordPage.empty(e.endOffset));
             }
             throw e;

@@ -1,6 +1,7 @@
 package io.walnut.node.retention;
 
 import io.walnut.node.keys.HiddenValues;
+import io.walnut.node.keys.TopicTrims;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
@@ -14,17 +15,22 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,6 +61,11 @@ public final class RetentionScheduler implements AutoCloseable {
     private final Environment environment;
     private final PageReader pages;
     private final HiddenValues hidden;
+    private final TopicTrims trims;
+
+    /** Whether the last round of retention has left topics to the thread of compactions. */
+    private volatile boolean searchIsDue;
+
     private final BooleanSupplier leads;
     private final Function<Command, CompletableFuture<?>> submit;
     private final InstantSource clock;
@@ -98,6 +109,7 @@ public final class RetentionScheduler implements AutoCloseable {
         this.restUntilNanos = environment.nanoTime();
         this.pages = pages;
         this.hidden = hidden;
+        this.trims = new TopicTrims(pages, hidden, environment);
         this.leads = leads;
         this.submit = submit;
         this.clock = clock;
@@ -108,6 +120,7 @@ public final class RetentionScheduler implements AutoCloseable {
                 directory);
         repeat(retention, this::expire);
         repeat(retention, () -> producers.round(pages.state(), this::tick, this::apply));
+        repeat(compaction, this::expireAfterSearch);
         repeat(compaction, this::compactWhatIsDue);
         repeat(compaction, this::keepDeadlines);
         new PeriodicTask(
@@ -135,7 +148,67 @@ public final class RetentionScheduler implements AutoCloseable {
     }
 
     private void expire() {
-        pages.state().retention().expiry(tick(), logsPerCommand).forEach(this::apply);
+        boolean leftOut = false;
+        for (Command command : pages.state().retention().expiry(tick(), logsPerCommand)) {
+            if (command instanceof Command.Retain(long nowMs, List<Command.Retain.Due> logs)) {
+                List<Command.Retain.Due> ready = new ArrayList<>(logs.stream()
+                        .filter(due -> trims.topicOf(due.logId()).isEmpty())
+                        .toList());
+                for (List<Command.Retain.Due> topic : byTopic(logs)) {
+                    if (trims.needingSearch(offsets(topic)).isEmpty()) {
+                        ready.addAll(topic);
+                    } else {
+                        leftOut = true;
+                    }
+                }
+                if (!ready.isEmpty()) {
+                    apply(new Command.Retain(nowMs, ready));
+                }
+            } else {
+                apply(command);
+            }
+        }
+        searchIsDue = leftOut;
+    }
+
+    /** A search reads the records that are to be removed, which must not delay the other logs. */
+    private void expireAfterSearch() {
+        for (Command command :
+                searchIsDue ? pages.state().retention().expiry(tick(), logsPerCommand) : List.<Command>of()) {
+            if (command instanceof Command.Retain(long nowMs, List<Command.Retain.Due> logs)) {
+                byTopic(logs)
+                        .forEach(topic -> asLeader(() -> {
+                            prepare(topic);
+                            apply(new Command.Retain(nowMs, topic));
+                        }));
+            }
+        }
+    }
+
+    private void prepare(List<Command.Retain.Due> topic) {
+        try {
+            trims.prepare(offsets(topic), LONGEST_REST, this::apply);
+        } catch (IOException | TimeoutException e) {
+            throw new IllegalStateException(
+                    "cannot search the keys of the log with the id "
+                            + topic.getFirst().logId() + ": " + e.getMessage(),
+                    e);
+        }
+    }
+
+    /** Returns the partitions whose trims must be prepared, with exact offsets. */
+    private Collection<List<Command.Retain.Due>> byTopic(List<Command.Retain.Due> logs) {
+        Map<Long, List<Command.Retain.Due>> topics = new TreeMap<>();
+        for (Command.Retain.Due due : logs) {
+            trims.topicOf(due.logId())
+                    .ifPresent(topic -> topics.computeIfAbsent(topic.id(), _ -> new ArrayList<>())
+                            .add(due.exactly(pages.state().retention().dueOffset(due))));
+        }
+        return topics.values();
+    }
+
+    private static Map<Long, Long> offsets(List<Command.Retain.Due> logs) {
+        return logs.stream().collect(Collectors.toMap(Command.Retain.Due::logId, Command.Retain.Due::exactOffset));
     }
 
     private void expireTransactions(ProducerExpiry producers) {

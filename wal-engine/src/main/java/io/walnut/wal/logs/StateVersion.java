@@ -112,6 +112,9 @@ public final class StateVersion {
     /** Topics are stored, with their queues, cursors, keys and writer epoch. */
     public static final int STORED_TOPICS = 5;
 
+    /** A topic remembers which values have been replaced by records that are gone. */
+    public static final int SUPERSEDED_VALUES = 5;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0");
 

@@ -279,6 +279,15 @@ public final class Model {
                                         ? topics.deletion(logs.getFirst())
                                         : new Grounds());
                     case Command.DeclareTopic declare -> logRules.change(declare.series());
+                    case Command.TrimSeries trim ->
+                        onTopic(
+                                trim.series(),
+                                logs -> new Grounds()
+                                        .must(
+                                                IntStream.range(0, logs.size())
+                                                        .anyMatch(number ->
+                                                                trim.offsets().get(number) > logs.get(number).end),
+                                                Result.Reason.OFFSET_BEYOND_END));
                     case Command.FenceTopic fence ->
                         onTopic(fence.series(), logs -> topics.fencing(logs, fence.epoch()));
                     case Command.ConfigureTopicQueue queue ->
@@ -355,6 +364,9 @@ public final class Model {
             case Command.ConfigureTopicQueue queue -> topics.configure(partitions(queue.series()), queue);
             case Command.MoveTopicCursor move -> topics.move(partitions(move.series()), move);
             case Command.DeleteSeries delete -> partitions(delete.series()).forEach(this::delete);
+            case Command.TrimSeries(LogSeries series, List<Long> offsets) ->
+                IntStream.range(0, offsets.size())
+                        .forEach(number -> trim(existing(series.logName(number)), offsets.get(number)));
             case Command.UseQueues use -> queues.apply(use, (Result.Queues) result);
             case Command.CommitCursor commit -> cursors.move(moveOf(commit, existing(commit.name())));
             case Command.Lease lease -> cursors.lease(lease, (Result.Leased) result);
@@ -400,6 +412,8 @@ public final class Model {
             case Command.Append _, Command.Transaction _, Command.ResolveProducer _ -> {}
             // RemovalRules judges these.
             case Command.Expire _, Command.Retain _, Command.Compact _ -> {}
+            // KeyMap judges what gets return.
+            case Command.Supersede _ -> {}
             // These must not change any record.
             case Command.SweepPacks _, Command.AdoptPacks _, Command.ChangePages _ -> {}
             case Command.ForgetDeletedLogs _ -> logs.values().forEach(log -> log.hidden = false);

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.Collection;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -85,10 +86,12 @@ final class DamagedBackup implements Closeable {
     void restore(RandomGenerator random) throws IOException, InterruptedException {
         Made chosen = random.nextInt(3) > 0 ? backup : Scene.pick(random, List.copyOf(backups.made.values()));
         scene.scheduler.say("The operator restores the backup at index " + chosen.index() + ".");
-        RestoredRecords.Losses inPack = (logId, offset) -> restores.ledger()
-                .find(object)
-                .filter(pack -> pack.covers(logId, offset))
-                .isPresent();
+        // Before version 4 of the state, a backup stores packs in blocks, whose names do not say which.
+        Collection<ArchivedPack> suspects = object.startsWith("blocks/")
+                ? restores.ledger().all()
+                : restores.ledger().find(object).stream().toList();
+        RestoredRecords.Losses inPack =
+                (logId, offset) -> suspects.stream().anyMatch(pack -> pack.covers(logId, offset));
         RestoredRecords.Losses earlier = restores.ledger()::mayBeLost;
         RestoredRecords.Losses either =
                 (logId, offset) -> inPack.explain(logId, offset) || earlier.explain(logId, offset);

@@ -5,7 +5,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.walnut.node.service.append.NewBatch;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.log.OffsetSpec;
 import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.log.WebHook;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -538,7 +540,8 @@ public final class GrowingMap implements Activity {
         if (partitions.isEmpty()) {
             return;
         }
-        switch (random.nextInt(10)) {
+        switch (random.nextInt(13)) {
+            case 10, 11, 12 -> removeRecords(random, partitions);
             case 0, 1 -> fence(operator, partitions, epoch() + 1);
             case 2, 3, 4 -> grow(random, operator);
             default -> {
@@ -549,6 +552,30 @@ public final class GrowingMap implements Activity {
                 }
             }
         }
+    }
+
+    private void removeRecords(RandomGenerator random, List<ModelLog> partitions) throws InterruptedException {
+        ModelLog log = Scene.pick(random, partitions);
+        long kept = random.nextLong(3);
+        Map<Setting, Long> limit = random.nextBoolean()
+                ? Map.of(Setting.MAX_RECORDS, kept)
+                : Map.of(
+                        Setting.MAX_AGE_MS,
+                        random.nextBoolean() ? 0 : Scene.anyDuration(random).toMillis());
+        int how = random.nextInt(4);
+        operator.say(
+                how < 2
+                        ? "trims all but " + kept + " records of " + (how == 0 ? TOPIC : log.name)
+                        : "sets " + limit + " for " + (how == 2 ? TOPIC : log.name));
+        var name = TopicName.of(how % 2 == 0 ? TOPIC : log.name);
+        var _ = Reply.call(operator, 1, (node, call) -> {
+            if (how < 2) {
+                node.service().topics().trim(call, name, new OffsetSpec.Last(kept));
+            } else {
+                node.service().topics().alter(call, name, limit, WebHook.NONE);
+            }
+            return true;
+        });
     }
 
     /** A topic would switch the state to its version, and other activities need time on the older ones. */

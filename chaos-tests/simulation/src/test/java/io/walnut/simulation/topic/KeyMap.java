@@ -16,8 +16,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Through its name, a topic's keys are one map: the last write of a key counts, in whichever partition it is, and also after a compaction
- * has removed it. See "Keys" in docs/develop/partitions.md.
+ * Through its name, a topic's keys are one map: the last write of a key counts, in whichever partition it is, and also after a compaction,
+ * a trim or retention has removed it. See "Keys" in docs/develop/partitions.md.
  */
 public final class KeyMap {
     private final Scene scene;
@@ -132,7 +132,11 @@ public final class KeyMap {
             return true;
         }
         if (newer.removal != ModelRecord.Removal.COMPACTED) {
-            return false; // trims and retention act on each partition
+            // A leader of an older state, or one that had planned its command before the switch, trims each partition
+            // on its own.
+            return topic.hasAlwaysBeenDeclared()
+                    && newer.appendedIndex > model.storedTopicsIndex
+                    && newer.visibleIndex < newer.removedIndex;
         }
         // In numbered logs, only the copies of a delete keep an older value from returning.
         Write delete = newer.payload.value() == null ? writes.get(newer.payload) : null;

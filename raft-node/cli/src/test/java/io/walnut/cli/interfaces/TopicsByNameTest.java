@@ -32,6 +32,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -39,6 +40,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Through its name, a topic gives the guarantees of one log, apart from order. */
 @Tag("full")
@@ -239,5 +242,64 @@ class TopicsByNameTest {
             assertThatThrownBy(() -> topic.append(condition, put("a", "w")))
                     .hasMessageContaining("expected the full name of the log");
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"trim", "max-records", "delete"})
+    void removingTheNewestRecordOfAKeyDoesNotUncoverAnOlderValue(String removal) throws Exception {
+        String name = "uncover-" + removal;
+        PartitionedLog topic = create(name, 2, LogSettings.KEEP_ALL.withCompactByKey(true));
+        walnut.append(name + "/0", put("moved", "old"), put("stays", "kept"));
+        walnut.append(name + "/1", put("moved", "new"), put("a", "1"), put("b", "2"));
+        assertThat(topic.get("moved".getBytes(UTF_8)).orElseThrow().record().value())
+                .asString()
+                .isEqualTo("new");
+
+        switch (removal) {
+            case "trim" -> walnut.trim(name + "/1", 1);
+            case "max-records" -> {
+                walnut.alter(name, LogSettings.UNCHANGED.withMaxRecords(2));
+                Await.await(
+                        "retention has trimmed the partition",
+                        () -> walnut.describe(name + "/1").startOffset() == 1);
+            }
+            default -> walnut.forceDelete(name + "/1");
+        }
+
+        assertThat(topic.get("moved".getBytes(UTF_8))).isEmpty();
+        assertThat(topic.get("stays".getBytes(UTF_8))).isPresent();
+        assertThat(values(name + "/0")).as("what Kafka's clients see").containsExactly("old", "kept");
+        assertThat(walnut.get(name + "/0", "moved".getBytes(UTF_8))).isPresent();
+        walnut.append(name, AppendCondition.keyAbsent("moved".getBytes(UTF_8)), put("moved", "again"));
+        assertThat(topic.get("moved".getBytes(UTF_8))).isPresent();
+    }
+
+    @Test
+    void twoWritersThatHaveSeenTheSameOffsetInAnotherPartitionAreBothRefused() {
+        PartitionedLog topic = create("same-offset", 2, LogSettings.KEEP_ALL.withCompactByKey(true));
+        byte[] key = "k".getBytes(UTF_8);
+        walnut.append("same-offset/0", put("k", "seen"));
+        walnut.append("same-offset/1", put("k", "must not be lost"));
+
+        var stale = Stream.of("a", "b")
+                .map(value -> CompletableFuture.runAsync(
+                        () -> walnut.append("same-offset", AppendCondition.keyAt(key, 0), put("k", value)),
+                        Thread.ofVirtual()::start))
+                .toList();
+
+        stale.forEach(append -> assertThatThrownBy(append::join).hasCauseInstanceOf(WalnutException.KeyMismatch.class));
+        assertThat(topic.get(key).orElseThrow().record().value()).asString().isEqualTo("must not be lost");
+        Await.await("a writer that gets the key again succeeds", () -> {
+            try {
+                walnut.append(
+                        "same-offset",
+                        AppendCondition.keyAt(
+                                key, topic.get(key).orElseThrow().record().offset()),
+                        put("k", "next"));
+                return true;
+            } catch (WalnutException.KeyMismatch e) {
+                return false;
+            }
+        });
     }
 }

@@ -213,7 +213,7 @@ public final class AppendOperations {
         if (batch.hasConditionOnTopic()) {
             var result = (Result.Appends) wait.forChange(
                     call, leader.apply(new Command.Transaction(leader.nowMs(), List.of(item), List.of())));
-            keys.noteOutcome(batch, item, result.outcomes().getFirst());
+            keys.noteOutcome(call, batch, item, result.outcomes().getFirst());
             return CompletableFuture.completedFuture(
                     AppendReceipt.of(result.outcomes().getFirst(), item.logId(), replica));
         }
@@ -340,7 +340,7 @@ public final class AppendOperations {
         List<AppendReceipt> receipts = new ArrayList<>(items.size());
         for (int i = 0; i < items.size(); i++) {
             Result.AppendOutcome outcome = result.outcomes().get(i);
-            keys.noteOutcome(batches.get(i), items.get(i), outcome);
+            keys.noteOutcome(call, batches.get(i), items.get(i), outcome);
             // If a batch was aborted, another one has the reason, which is thrown here.
             if (!(outcome instanceof Result.NotAppended(Result.Rejection why)
                     && why.reason() == Result.Reason.ABORTED)) {

@@ -67,7 +67,7 @@ public final class KeyLookups {
         this.replica = replica;
         this.leader = leader;
         this.wait = wait;
-        this.topics = new TopicKeys(replica);
+        this.topics = new TopicKeys(replica, leader);
         this.batchBytes = batchBytes;
     }
 
@@ -103,14 +103,14 @@ public final class KeyLookups {
     }
 
     /** Tells {@link TopicKeys#isAmbiguous} which refusals have really been given. */
-    void noteOutcome(NewBatch batch, Command.AppendItem item, Result.AppendOutcome outcome) {
+    void noteOutcome(CallContext call, NewBatch batch, Command.AppendItem item, Result.AppendOutcome outcome) {
         KeyChecks.OfTopic topic = item.keys().topic();
         if (topic != null
                 && topic.foundElsewhere()
                 && batch.keys().keyLog() == null
                 && outcome instanceof Result.NotAppended(Result.Rejection why)
                 && why.reason() == Reason.KEY_MISMATCH) {
-            topics.noteRefusal(topic.foundLogId(), why.expected());
+            topics.noteRefusal(call, topic.foundLogId(), why.expected());
         }
     }
 

@@ -3,31 +3,39 @@ package io.walnut.node.service.append;
 import com.google.common.cache.CacheBuilder;
 import io.walnut.node.keys.KeyPartitions;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.LogSeries;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 
 /** Finds the records of a key in the partitions of a topic, or in a single log. Thread-safe. */
 public final class TopicKeys {
     private static final int MAX_QUESTIONED = 10_000;
 
-    private final LogReplica replica;
+    /** An offset alone identifies the record of a key if the append follows the get within this time. */
+    private static final Duration GET_TO_APPEND = Duration.ofSeconds(10);
 
-    /** The records for which an ambiguous condition has been refused. */
-    private final Set<List<Long>> questioned = Collections.newSetFromMap(CacheBuilder.newBuilder()
+    private final LogReplica replica;
+    private final LogLeader leader;
+
+    /** The records for which an ambiguous condition has been refused, with the time from which such conditions are accepted. */
+    private final Map<List<Long>, Long> acceptedFromNanos = CacheBuilder.newBuilder()
             .maximumSize(MAX_QUESTIONED)
-            .<List<Long>, Boolean>build()
-            .asMap());
+            .<List<Long>, Long>build()
+            .asMap();
 
     /** The newest record of a key in one log. */
     public record Write(int partition, LogInfo log, LogReplica.KeyWrite write) {
@@ -38,9 +46,14 @@ public final class TopicKeys {
         public boolean live() {
             return write.live();
         }
+
+        private Write superseded() {
+            return new Write(partition, log, new LogReplica.KeyWrite(write.record(), false, write.order()));
+        }
     }
 
-    TopicKeys(LogReplica replica) {
+    TopicKeys(LogReplica replica, LogLeader leader) {
+        this.leader = leader;
         this.replica = replica;
     }
 
@@ -71,7 +84,16 @@ public final class TopicKeys {
                         + KeyPartitions.MAX_SEARCHED
                         + " partitions, too many to search; name the partition of the key");
             }
-            if (writes.isEmpty() || !writes.getFirst().live() || topic.partitions() == 1) {
+            if (writes.isEmpty() || !writes.getFirst().live()) {
+                return writes;
+            }
+            // After the search, because a value is marked before the record that has replaced it is trimmed.
+            Write newest = writes.getFirst();
+            if (replica.keys().isSuperseded(newest.log.id(), newest.offset())) {
+                writes.set(0, newest.superseded());
+                return writes;
+            }
+            if (topic.partitions() == 1) {
                 return writes;
             }
             // A compaction removes a delete once the value that it hides is gone, which may have happened during the
@@ -98,7 +120,7 @@ public final class TopicKeys {
     /**
      * Returns whether to refuse a condition that names the right offset, but no partition. The key may have had that offset in another
      * partition too, and the caller may have seen it there. A caller that is refused gets the key again, so the condition is
-     * accepted after {@link #noteRefusal}.
+     * accepted after {@link #noteRefusal}, once the record is older than {@link #GET_TO_APPEND}.
      *
      * @param writes from {@link #writes}
      */
@@ -106,14 +128,37 @@ public final class TopicKeys {
         Write newest = writes.getFirst();
         for (Write older : writes.subList(1, writes.size())) {
             if (older.offset() >= newest.offset() && mayHaveHad(older.log, newest.offset(), key)) {
-                return !questioned.contains(List.of(newest.log.id(), newest.offset()));
+                Long fromNanos = acceptedFromNanos.get(List.of(newest.log.id(), newest.offset()));
+                return fromNanos == null || replica.environment().nanoTime() - fromNanos < 0;
             }
         }
         return false;
     }
 
-    public void noteRefusal(long logId, long offset) {
-        questioned.add(List.of(logId, offset));
+    /** Delays the refusal of an ambiguous condition until the caller's next attempt can succeed, or for half of the caller's time. */
+    public void noteRefusal(CallContext call, long logId, long offset) {
+        Environment environment = replica.environment();
+        long waitNanos = isRecent(logId, offset) ? GET_TO_APPEND.toNanos() : 0;
+        long fromNanos =
+                acceptedFromNanos.computeIfAbsent(List.of(logId, offset), _ -> environment.nanoTime() + waitNanos);
+        long leftNanos = Math.min(fromNanos - environment.nanoTime(), call.remainingNanos() / 2);
+        try {
+            if (leftNanos > 0) {
+                environment.sleep(Duration.ofNanos(leftNanos));
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private boolean isRecent(long logId, long offset) {
+        try {
+            return replica.offsetAt(logId, leader.nowMs() - GET_TO_APPEND.toMillis())
+                            .orElse(0L)
+                    <= offset;
+        } catch (ServiceException | UncheckedIOException e) {
+            return true;
+        }
     }
 
     private boolean mayHaveHad(LogInfo log, long offset, ByteBuffer key) throws ServiceException {

@@ -49,6 +49,7 @@ public final class LogCatalog {
     private final Quotas quotas;
     private final PartitionGuard guard;
     private final TopicNames names;
+    private final LogRemovals removals;
 
     /** Kafka's settings and those for web hooks share the attributes of a log, so a change of either holds a lock until it is applied. */
     private final List<ReentrantLock> attributeLocks =
@@ -62,6 +63,7 @@ public final class LogCatalog {
             PartitionGuard guard,
             TopicNames names) {
         this.names = names;
+        this.removals = new LogRemovals(replica, leader, wait);
         this.replica = replica;
         this.leader = leader;
         this.wait = wait;
@@ -295,17 +297,20 @@ public final class LogCatalog {
     /** Removes the records of one log below an offset. */
     public LogInfo trim(CallContext call, LogInfo log, long beforeOffset) throws ServiceException {
         call.authorize(ServiceOperation.TRIM, log.name());
-        return audited(
-                call,
-                ServiceOperation.TRIM,
-                log.name(),
-                () -> leader.change(new Command.Trim(log.name(), log.id(), beforeOffset)));
+        return audited(call, ServiceOperation.TRIM, log.name(), () -> removals.trim(call, log, beforeOffset));
     }
 
     /** Removes the records of each log of a series below its offset. If this fails, some of the logs may have been trimmed. */
     @ServiceInternal
     public void trim(CallContext call, LogSeries series, List<LogOffset> offsets) throws ServiceException {
         LogInfo _ = change(call, ServiceOperation.TRIM, series, 0, () -> {
+            if (removals.sharesKeys(offsets)) {
+                return removals.trim(call, series, offsets);
+            }
+            if (offsets.size() == 1) {
+                return removals.trim(
+                        call, offsets.getFirst().log(), offsets.getFirst().offset());
+            }
             List<LogOffset> due = offsets.stream()
                     .filter(each -> each.offset() > each.log().startOffset())
                     .toList();

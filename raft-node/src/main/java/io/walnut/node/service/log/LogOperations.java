@@ -50,6 +50,7 @@ public final class LogOperations {
     private final BoundedWait wait;
     private final CallRunner calls;
     private final PartitionGuard guard;
+    private final LogRemovals removals;
 
     /**
      * Logs in the order of their names.
@@ -76,6 +77,7 @@ public final class LogOperations {
         this.wait = wait;
         this.calls = calls;
         this.guard = guard;
+        this.removals = new LogRemovals(replica, leader, wait);
     }
 
     /** Creates a log. If it exists, returns the existing one if {@code ifAbsent}, and otherwise fails. */
@@ -247,8 +249,9 @@ public final class LogOperations {
     public LogInfo trim(CallContext call, String name, long logId, long beforeOffset) throws ServiceException {
         return calls.run(call, ServiceOperation.TRIM, name, () -> {
             ArgumentChecks.checkOffset(beforeOffset);
-            lookup.requireReadable(call, lookup.atLeader(call, name, logId), beforeOffset);
-            return change(call, name, new Command.Trim(name, logId, beforeOffset));
+            LogInfo log = lookup.atLeader(call, name, logId);
+            lookup.requireReadable(call, log, beforeOffset);
+            return wait.forChange(call, removals.trim(call, log, beforeOffset));
         });
     }
 
@@ -285,11 +288,13 @@ public final class LogOperations {
     /** Deletes a log. Of several partitions of a topic, only the last can be deleted, and only with {@code force}. */
     public void delete(CallContext call, String name, long logId, boolean force) throws ServiceException {
         LogInfo _ = calls.run(call, ServiceOperation.DELETE, name, () -> {
-            if (replica.find(name)
-                    .filter(log -> logId == Command.ANY_LOG || log.id() == logId)
-                    .isPresent()) {
+            LogInfo log = replica.find(name)
+                    .filter(found -> logId == Command.ANY_LOG || found.id() == logId)
+                    .orElse(null);
+            if (log != null) {
                 leader.requireLeader();
                 guard.checkDeletion(call.caller(), name, force);
+                removals.prepare(call, name, Map.of(log.id(), log.endOffset()));
             }
             return change(call, name, new Command.Delete(name, logId));
         });

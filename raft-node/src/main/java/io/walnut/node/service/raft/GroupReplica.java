@@ -3,6 +3,7 @@ package io.walnut.node.service.raft;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.keys.KeyIndex;
+import io.walnut.node.keys.TopicTrims;
 import io.walnut.node.keys.WriteOrder;
 import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftMember;
@@ -50,6 +51,7 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     private final PageReader pages;
     private final String nodeId;
     private final KeyIndex keys;
+    private final TopicTrims trims;
 
     /** Starts to index keys in a directory. */
     public GroupReplica(RaftMember group, String nodeId, Path keyDirectory) {
@@ -58,6 +60,7 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
         this.pages = view.pages();
         this.nodeId = nodeId;
         this.keys = new KeyIndex(pages, keyDirectory, this::readBarrier, group.environment());
+        this.trims = new TopicTrims(pages, hiddenValues(), group.environment());
         view.addListener(keys.listener());
     }
 
@@ -246,6 +249,11 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     @Override
     public TopicTable topics() {
         return pages.state().topics();
+    }
+
+    @Override
+    public TopicTrims trims() {
+        return trims;
     }
 
     public HiddenValues hiddenValues() {

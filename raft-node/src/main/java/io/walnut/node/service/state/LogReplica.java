@@ -2,6 +2,7 @@ package io.walnut.node.service.state;
 
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyIndex;
+import io.walnut.node.keys.TopicTrims;
 import io.walnut.node.keys.WriteOrder;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.service.call.ServiceException;
@@ -79,6 +80,8 @@ public interface LogReplica {
 
     /** See {@link KeyIndex#mayHaveUnstableRecord}. */
     boolean mayHaveUnstableRecord(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException;
+
+    TopicTrims trims();
 
     /** Returns the cursors of a log, sorted by name. */
     Map<String, CursorState> cursors(String name);

@@ -253,7 +253,7 @@ public final class TopicRouter {
                 && newest.live()
                 && newest.offset() == batch.keys().keyOffset()
                 && keys.isAmbiguous(writes, key)) {
-            keys.noteRefusal(newest.log().id(), newest.offset());
+            keys.noteRefusal(call, newest.log().id(), newest.offset());
             throw ServiceException.rejected(new Result.Rejection(
                     Reason.KEY_MISMATCH,
                     "the key is at offset " + newest.offset() + " of '"

@@ -11,6 +11,7 @@ import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
 import java.util.Collections;
 import java.util.List;
@@ -330,14 +331,28 @@ public sealed interface Command {
     /** Does what {@link Expire} does, with the offsets that the creator of the command has looked up for age and bytes. */
     record Retain(long timestampMs, List<Due> logs) implements Command {
         /** Length of a log in the command. */
-        public static final int DUE_BYTES = 4 * Long.BYTES;
+        public static final int DUE_BYTES = 5 * Long.BYTES;
 
         /**
          * What is due in one log. The offset is ignored unless the settings of the log still lead to the same limits.
          *
          * @param cutoffMs the stored time below which batches are too old, or 0 if their age has no limit
+         * @param exactOffset {@link #ANY_OFFSET}, or the only offset to which the log may be trimmed. The logs that have one are trimmed
+         *     together, or not at all if the settings of one of them do not require that much
          */
-        public record Due(long logId, long beforeOffset, long cutoffMs, long maxBytes) {}
+        public record Due(long logId, long beforeOffset, long cutoffMs, long maxBytes, long exactOffset) {
+            public Due(long logId, long beforeOffset, long cutoffMs, long maxBytes) {
+                this(logId, beforeOffset, cutoffMs, maxBytes, ANY_OFFSET);
+            }
+
+            public Due exactly(long offset) {
+                return new Due(logId, beforeOffset, cutoffMs, maxBytes, offset);
+            }
+        }
+
+        boolean hasExactOffsets() {
+            return logs.stream().anyMatch(due -> due.exactOffset != ANY_OFFSET);
+        }
 
         public Retain {
             logs = List.copyOf(logs);
@@ -439,6 +454,16 @@ public sealed interface Command {
             offsets = oneForEach(series, offsets);
         }
     }
+
+    /** Trims each partition of a topic to its offset. Rejected if one of the offsets is beyond the end. */
+    record TrimSeries(LogSeries series, List<Long> offsets) implements Command {
+        public TrimSeries {
+            offsets = oneForEach(series, offsets);
+        }
+    }
+
+    /** Notes that the values at these offsets of a partition have been replaced by records in other partitions. They stay in the log. */
+    record Supersede(long logId, OffsetRanges offsets) implements Command {}
 
     private static List<Long> oneForEach(LogSeries series, List<Long> offsets) {
         if ((!offsets.isEmpty() && offsets.size() != series.count())
@@ -587,6 +612,8 @@ public sealed interface Command {
                 StateVersion.LOCK_RENEWAL;
             case UseQueues _ -> StateVersion.QUEUES;
             case DeclareTopic _, FenceTopic _, ConfigureTopicQueue _, MoveTopicCursor _ -> StateVersion.STORED_TOPICS;
+            case TrimSeries _, Supersede _ -> StateVersion.SUPERSEDED_VALUES;
+            case Retain retain when retain.hasExactOffsets() -> StateVersion.SUPERSEDED_VALUES;
             case Append append when AppendItem.needTopics(append.items()) -> StateVersion.STORED_TOPICS;
             case Transaction transaction when AppendItem.needTopics(transaction.items()) -> StateVersion.STORED_TOPICS;
             case Transaction transaction when !transaction.settlements().isEmpty() -> StateVersion.QUEUES;

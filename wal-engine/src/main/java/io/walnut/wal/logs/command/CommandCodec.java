@@ -91,6 +91,9 @@ import java.util.TreeMap;
  *  topic's queue  | 1 | 56 | timestamp i64 | series | queue | lock ms i64 | attempts i32 | back-off ms i64 | delay ms i64
  *                          | dead-letter log | offsets u32 | offset i64 ... |
  *  topic's cursor | 1 | 57 | timestamp i64 | series | cursor | offsets u32 | offset i64 ... | resets queue u8 |
+ *  retain         | 1 | 58 | timestamp i64 | logs u32 | (log id u64 | before offset i64 | cutoff i64 | bytes i64 | exact offset i64) ... |
+ *  trim series    | 1 | 59 | series | offsets u32 | offset i64 ... |
+ *  supersede      | 1 | 60 | log id u64 | ranges u32 | (from i64 | to i64) ... |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -210,6 +213,10 @@ final class CommandCodec {
                         .ids(move.offsets())
                         .flag(move.resetsQueue())
                         .finish();
+            case Command.TrimSeries(LogSeries series, List<Long> offsets) ->
+                new FieldWriter(59).series(series).ids(offsets).finish();
+            case Command.Supersede(long logId, OffsetRanges offsets) ->
+                new FieldWriter(60).i64(logId).ranges(offsets).finish();
             case Command.InitTransactions init -> {
                 ProducerEpoch expected = init.expected();
                 FieldWriter fields = new FieldWriter(28)
@@ -283,16 +290,7 @@ final class CommandCodec {
                 logIds.forEach(target::putLong);
                 yield target.flip();
             }
-            case Command.Retain(long timestampMs, List<Command.Retain.Due> logs) -> {
-                ByteBuffer target = allocate(20, 8 + 4 + Command.Retain.DUE_BYTES * logs.size())
-                        .putLong(timestampMs)
-                        .putInt(logs.size());
-                logs.forEach(due -> target.putLong(due.logId())
-                        .putLong(due.beforeOffset())
-                        .putLong(due.cutoffMs())
-                        .putLong(due.maxBytes()));
-                yield target.flip();
-            }
+            case Command.Retain retain -> retain(retain);
             case Command.ForgetProducers(long timestampMs, long idleMs, List<Long> logIds) -> {
                 ByteBuffer target = allocate(21, 8 + 8 + 4 + 8 * logIds.size())
                         .putLong(timestampMs)
@@ -356,6 +354,20 @@ final class CommandCodec {
                 .changes(configure.changes())
                 .text(configure.name())
                 .finish();
+    }
+
+    private static ByteBuffer retain(Command.Retain retain) {
+        boolean exact = retain.hasExactOffsets();
+        FieldWriter fields = new FieldWriter(exact ? 58 : 20)
+                .i64(retain.timestampMs())
+                .i32(retain.logs().size());
+        for (Command.Retain.Due due : retain.logs()) {
+            fields.i64(due.logId()).i64(due.beforeOffset()).i64(due.cutoffMs()).i64(due.maxBytes());
+            if (exact) {
+                fields.i64(due.exactOffset());
+            }
+        }
+        return fields.finish();
     }
 
     private static ByteBuffer pages(List<PageChange> changes) {
@@ -587,6 +599,14 @@ final class CommandCodec {
         FieldWriter ids(List<Long> ids) {
             room(4 + 8 * ids.size()).putInt(ids.size());
             ids.forEach(target::putLong);
+            return this;
+        }
+
+        FieldWriter ranges(OffsetRanges ranges) {
+            room(4 + 16 * ranges.size()).putInt(ranges.size());
+            for (int i = 0; i < ranges.size(); i++) {
+                target.putLong(ranges.from(i)).putLong(ranges.to(i));
+            }
             return this;
         }
 

@@ -138,13 +138,7 @@ final class CommandDecoder {
                 }
                 yield new Rewind(first);
             }
-            case 20 -> {
-                var logs = new ArrayList<Command.Retain.Due>();
-                for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
-                    logs.add(new Command.Retain.Due(bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64()));
-                }
-                yield new Command.Retain(first, logs);
-            }
+            case 20, 58 -> retain(first, bytes, kind == 58);
             case 21 -> {
                 long idleMs = bytes.i64();
                 if (first < 0 || idleMs < 0) {
@@ -226,8 +220,23 @@ final class CommandDecoder {
             case 57 ->
                 new Command.MoveTopicCursor(
                         first, series(bytes.i64(), bytes, 1), bytes.string(), ids(bytes), flag(bytes));
+            case 59 -> new Command.TrimSeries(series(first, bytes, 1), ids(bytes));
+            case 60 -> new Command.Supersede(first, ranges(bytes));
             default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };
+    }
+
+    private static Command retain(long timestampMs, Bytes bytes, boolean exact) throws MalformedException {
+        var logs = new ArrayList<Command.Retain.Due>();
+        for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
+            logs.add(new Command.Retain.Due(
+                    bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64(), exact ? bytes.i64() : Command.ANY_OFFSET));
+        }
+        var retain = new Command.Retain(timestampMs, logs);
+        if (exact && !retain.hasExactOffsets()) {
+            throw new MalformedException("retain command: kind 58 without an exact offset, expected kind 20");
+        }
+        return retain;
     }
 
     private static Command access(long count, Bytes bytes) throws MalformedException {

@@ -281,6 +281,17 @@ public final class OffsetRanges {
         }
     }
 
+    /** Returns the ranges that have at least one offset outside of the other set. */
+    public OffsetRanges notCoveredBy(OffsetRanges other) {
+        var left = new Builder();
+        for (int range = 0; range < size(); range++) {
+            if (other.skip(from(range)) < to(range)) {
+                left.add(from(range), to(range));
+            }
+        }
+        return left.size() == size() ? this : left.build();
+    }
+
     public void checkInvariants(Violations violations) {
         long last = -1;
         long sum = 0;

@@ -56,7 +56,8 @@ import org.jspecify.annotations.Nullable;
  *  entry     log, or for a log that was deleted since the top layer: id v | u16 = 0
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
  *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
- *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged, 16 queues, 32 topic | if deleted: since + 1 v
+ *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged, 16 queues, 32 topic, 64 superseded
+ *            | if deleted: since + 1 v
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
  *            | if transactions are flagged: count v | (producer id i64 | epoch i32 | ranges as in the policy) ...
@@ -64,6 +65,7 @@ import org.jspecify.annotations.Nullable;
  *            | if holds are flagged: count v | (from v | to v | until v) ...
  *            | if queues are flagged: see {@link ImageQueues}
  *            | if a topic is flagged: see {@link ImageTopic}
+ *            | if superseded values are flagged: ranges as in the policy
  *  packs     see {@link ImagePacks}
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
@@ -113,6 +115,8 @@ public final class Image {
     static final int PAGED = 8;
     static final int QUEUES = 16;
     static final int TOPIC = 32;
+    static final int SUPERSEDED = 64;
+    static final int KNOWN_FURTHER_FLAGS = 2 * SUPERSEDED - 1;
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -253,6 +257,7 @@ public final class Image {
                 | (log.queues().isEmpty() ? 0 : QUEUES)
                 | (log.topic().equals(TopicState.SINGLE) ? 0 : TOPIC)
                 | (holds.isEmpty() ? 0 : HOLDS)
+                | (log.superseded().size() == 0 ? 0 : SUPERSEDED)
                 | (log.endWasHidden() ? END_WAS_HIDDEN : 0)
                 | (log.deleted ? DELETED : 0);
         putVarint(out, info.id());
@@ -336,6 +341,9 @@ public final class Image {
         }
         if ((further & TOPIC) != 0) {
             ImageTopic.write(out, log.topic());
+        }
+        if ((further & SUPERSEDED) != 0) {
+            putRanges(out, log.superseded());
         }
     }
 

@@ -266,8 +266,7 @@ public final class ImageReader {
                     + flags + ": " + LogName.problem(name).orElse("invalid bounds or flags"));
         }
         long further = (flags & Image.FURTHER_FLAGS) != 0 ? in.varint() : 0;
-        if ((further & ~(Image.HOLDS | Image.END_WAS_HIDDEN | Image.DELETED | Image.PAGED | Image.QUEUES | Image.TOPIC))
-                != 0) {
+        if ((further & ~Image.KNOWN_FURTHER_FLAGS) != 0) {
             throw new MalformedException("image: log " + id + " has the unknown further flags " + further);
         }
         if ((further & Image.DELETED) != 0) {
@@ -320,6 +319,9 @@ public final class ImageReader {
         }
         if ((further & Image.TOPIC) != 0) {
             log.setTopic(ImageTopic.read(in, id));
+        }
+        if ((further & Image.SUPERSEDED) != 0) {
+            log.supersede(readRanges(in));
         }
         if ((further & Image.END_WAS_HIDDEN) != 0) {
             log.markEndAsHidden();

@@ -233,6 +233,8 @@ public record HeapLimit(long bytes) {
                         Command.Trim _,
                         Command.Delete _,
                         Command.DeleteSeries _,
+                        Command.TrimSeries _,
+                        Command.Supersede _,
                         Command.DeclareTopic _,
                         Command.PinTransaction _,
                         Command.EndTransaction _,

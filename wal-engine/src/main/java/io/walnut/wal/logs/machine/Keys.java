@@ -3,6 +3,7 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.KeyChecks;
+import io.walnut.wal.logs.state.LogState;
 import java.util.List;
 import java.util.Optional;
 
@@ -37,5 +38,11 @@ public final class Keys {
      */
     public List<FirstAppend> firstAppendsToStore(long endOffset, int limit) {
         return state.keys.idempotency.toStore(endOffset, limit);
+    }
+
+    /** Returns whether a command has said that a record in another partition has replaced the value at an offset. */
+    public boolean isSuperseded(long logId, long offset) {
+        LogState log = state.byId.get(logId);
+        return log != null && log.superseded().skip(offset) != offset;
     }
 }

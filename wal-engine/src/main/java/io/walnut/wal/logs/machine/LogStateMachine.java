@@ -268,6 +268,8 @@ public final class LogStateMachine {
                     yield series.configure(configure);
                 }
                 case Command.DeleteSeries delete -> series.delete(delete.series());
+                case Command.TrimSeries trim -> series.trim(trim);
+                case Command.Supersede supersede -> supersede(supersede);
                 case Command.DeclareTopic declare ->
                     series.withLogs(declare.series(), logs -> topicCommands.declare(logs, declare.declared()));
                 case Command.FenceTopic fence ->
@@ -440,12 +442,10 @@ public final class LogStateMachine {
         for (long logId : expire.logIds()) {
             LogState log = byId.forChange(logId);
             if (log != null) {
-                expire(
-                        log,
-                        nowMs,
-                        version < StateVersion.INDEX_FILES
-                                ? log.batches(files).offsetWithinLimits(nowMs, rewinds, retentionSkipsGaps())
-                                : 0);
+                long withinLimits = version < StateVersion.INDEX_FILES
+                        ? log.batches(files).offsetWithinLimits(nowMs, rewinds, retentionSkipsGaps())
+                        : 0;
+                expire(log, nowMs, log.dueOffset(withinLimits, retentionSkipsGaps()));
             }
         }
         return Result.applied();
@@ -454,15 +454,24 @@ public final class LogStateMachine {
     private Result retain(Retain retain) {
         long nowMs = retain.timestampMs();
         advanceProvisionalTime(nowMs);
+        boolean exactOnesHold = retain.logs().stream().allMatch(due -> {
+            LogState log = due.exactOffset() == Command.ANY_OFFSET ? null : byId.get(due.logId());
+            return log == null || dueOffset(log, due, nowMs) >= due.exactOffset();
+        });
         for (Retain.Due due : retain.logs()) {
             LogState log = byId.forChange(due.logId());
             if (log != null) {
-                boolean holds = due.cutoffMs() == cutoffMs(log.settings(), nowMs, rewinds)
-                        && due.maxBytes() == log.settings().maxBytes();
-                expire(log, nowMs, holds ? due.beforeOffset() : 0);
+                long exact = exactOnesHold ? due.exactOffset() : 0;
+                expire(log, nowMs, due.exactOffset() == Command.ANY_OFFSET ? dueOffset(log, due, nowMs) : exact);
             }
         }
         return Result.applied();
+    }
+
+    private long dueOffset(LogState log, Retain.Due due, long nowMs) {
+        boolean holds = due.cutoffMs() == cutoffMs(log.settings(), nowMs, rewinds)
+                && due.maxBytes() == log.settings().maxBytes();
+        return log.dueOffset(holds ? due.beforeOffset() : 0, retentionSkipsGaps());
     }
 
     private void advanceProvisionalTime(long nowMs) {
@@ -471,8 +480,8 @@ public final class LogStateMachine {
         }
     }
 
-    private void expire(LogState log, long nowMs, long withinLimits) {
-        removeBefore(log, log.dueOffset(withinLimits, retentionSkipsGaps()));
+    private void expire(LogState log, long nowMs, long beforeOffset) {
+        removeBefore(log, beforeOffset);
         if (log.dueToBeSealed(nowMs, rewinds)) {
             log.seal();
         }
@@ -492,7 +501,17 @@ public final class LogStateMachine {
         return done(log);
     }
 
-    private Result trim(LogState log, long beforeOffset) {
+    private Result supersede(Command.Supersede supersede) {
+        LogState log = byId.forChange(supersede.logId());
+        if (log == null) {
+            return rejected(
+                    Reason.SERIES_CHANGED, "the partition with the id " + supersede.logId() + " has been deleted");
+        }
+        log.supersede(supersede.offsets());
+        return done(log);
+    }
+
+    Result trim(LogState log, long beforeOffset) {
         if (beforeOffset < 0 || beforeOffset > log.info().endOffset()) {
             return beyondEnd("cannot trim log '" + log.name() + "' before offset " + beforeOffset, log);
         }

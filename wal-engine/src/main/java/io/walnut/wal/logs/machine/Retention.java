@@ -93,6 +93,12 @@ public final class Retention {
         return commands;
     }
 
+    /** Returns the offset to which a part of a command would trim its log now; 0 if the log does not exist. */
+    public long dueOffset(Retain.Due due) {
+        LogState log = state.byId.get(due.logId());
+        return log == null ? 0 : log.dueOffset(due.beforeOffset(), state.retentionSkipsGaps());
+    }
+
     /** Returns whether a log must be sealed at a time according to its current state. False if the log does not exist. */
     public boolean isDueToBeSealed(long logId, long nowMs) {
         LogState log = state.byId.get(logId);

@@ -118,6 +118,22 @@ final class SeriesCommands {
         });
     }
 
+    Result trim(Command.TrimSeries trim) {
+        List<Long> offsets = trim.offsets();
+        return withLogs(trim.series(), logs -> {
+            for (int number = 0; number < offsets.size(); number++) {
+                LogState log = logs.get(number);
+                if (offsets.get(number) > log.endOffset()) {
+                    return state.trim(log, offsets.get(number));
+                }
+            }
+            for (int number = 0; number < offsets.size(); number++) {
+                Result _ = state.trim(forChange(logs.get(number)), offsets.get(number));
+            }
+            return LogStateMachine.done(logs.getFirst());
+        });
+    }
+
     Result delete(LogSeries series) {
         return withLogs(series, logs -> {
             LogState first = logs.getFirst();

@@ -133,6 +133,10 @@ public final class HeapMeter {
                 transactionBytes += sign * log.transactionBytes();
                 rangeCount += (long) sign * log.compaction().removed().size();
                 rangeBytes += sign * log.compaction().removed().heapBytes();
+                if (log.superseded().size() > 0) {
+                    rangeCount += (long) sign * log.superseded().size();
+                    rangeBytes += sign * log.superseded().heapBytes();
+                }
             }
         }
     }

@@ -74,6 +74,7 @@ public final class LogState extends BatchIndex {
         LogPolicy policy = LogPolicy.NONE;
         Compaction compaction = Compaction.NONE;
         Extents archived = Extents.NONE;
+        OffsetRanges superseded = OffsetRanges.NONE;
         long writerEpoch;
         long deletedMs;
         String attributes = "";
@@ -109,6 +110,7 @@ public final class LogState extends BatchIndex {
             own.topic = source.topic;
             own.compaction = source.compaction;
             own.archived = source.archived;
+            own.superseded = source.superseded;
             own.writerEpoch = source.writerEpoch;
             own.deletedMs = source.deletedMs;
             extras = own;
@@ -539,6 +541,7 @@ public final class LogState extends BatchIndex {
             extras.cursors.changeQueues(queue -> queue.trim(offset, gaps));
             extras.compaction = extras.compaction.within(offset, endOffset());
             extras.archived = extras.archived.trim(offset);
+            extras.superseded = extras.superseded.within(offset, endOffset());
         }
         return releaseBefore(offset, before, dropped);
     }
@@ -715,7 +718,17 @@ public final class LogState extends BatchIndex {
         Compaction within = next.within(startOffset(), stableOffset());
         extras().compaction = compaction().then(within);
         extras().cursors.changeQueues(queue -> queue.forget(within.removed()));
+        extras().superseded = superseded().notCoveredBy(compaction().removed());
         return remove(before, localOffset(), within.removed(), dropped);
+    }
+
+    /** Returns the offsets of the values that records in other partitions have replaced, as far as a command has said so. */
+    public synchronized OffsetRanges superseded() {
+        return extras == null ? OffsetRanges.NONE : extras.superseded;
+    }
+
+    public synchronized void supersede(OffsetRanges offsets) {
+        extras().superseded = superseded().union(offsets.within(startOffset(), endOffset()));
     }
 
     /** See {@link Compaction#dueMs}. */
@@ -874,6 +887,8 @@ public final class LogState extends BatchIndex {
             return;
         }
         violations.check(isWithin(extras.compaction.removed(), start, endOffset()), "the gaps of a log lie within it");
+        violations.check(
+                isWithin(extras.superseded, start, endOffset()), "the superseded values of a log lie within it");
         if (!extras.archived.isEmpty()) {
             violations.checkEqual(
                     extras.archived.endOffset(), localOffset(), "the local part follows the archived part");

@@ -205,6 +205,8 @@ final class NaiveLogs {
                     Command.FenceTopic _,
                     Command.ConfigureTopicQueue _,
                     Command.MoveTopicCursor _,
+                    Command.TrimSeries _,
+                    Command.Supersede _,
                     Command.CreateSeries _,
                     Command.GrowSeries _,
                     Command.ConfigureSeries _,

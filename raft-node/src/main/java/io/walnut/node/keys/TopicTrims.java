@@ -1,0 +1,165 @@
+package io.walnut.node.keys;
+
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
+import com.google.common.collect.Lists;
+import io.walnut.node.read.PageReader;
+import io.walnut.node.read.RecordScan;
+import io.walnut.node.task.Environment;
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.KnownTopic;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.check.Threshold;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.IntStream;
+
+/**
+ * Prepares the trims of the partitions of a compacted topic. A trim can remove the newest record of a key while another partition has an
+ * older value. That value must stay for Kafka's clients, so the leader first marks it as superseded, and gets no longer return it.
+ *
+ * <p>A trim is given as the new start offset by the id of the log. Thread-safe.
+ */
+public final class TopicTrims {
+    private static final int KEY_OVERHEAD_BYTES = 200;
+    private static final long KEY_BYTES = 4 << 20;
+
+    private static final int RANGES_PER_COMMAND = 250;
+
+    private static final int MAX_REMEMBERED = 10_000;
+
+    private final PageReader pages;
+    private final HiddenValues hidden;
+    private final Environment environment;
+
+    /** The offset up to which the records of a log have been searched, so that a search that ran out of time can continue. */
+    private final Cache<Searched, Long> searched =
+            CacheBuilder.newBuilder().maximumSize(MAX_REMEMBERED).build();
+
+    /** A search must be repeated if a deleted partition comes back. */
+    private record Searched(long logId, int partitions) {}
+
+    /** Returns when a command has been applied. */
+    public interface Applier<E extends Exception> {
+        void apply(Command command) throws E;
+    }
+
+    public TopicTrims(PageReader pages, HiddenValues hidden, Environment environment) {
+        this.pages = pages;
+        this.hidden = hidden;
+        this.environment = environment;
+    }
+
+    /** Returns the topic of a log whose trims must be prepared. */
+    public Optional<KnownTopic> topicOf(long logId) {
+        LogStateMachine state = pages.state();
+        return state.version() >= StateVersion.SUPERSEDED_VALUES
+                        && state.logs().policy(logId).compactByKey()
+                ? HiddenValues.topicOf(state, logId)
+                : Optional.empty();
+    }
+
+    /**
+     * Returns the logs that lose a record which is newer than one that their topic keeps, if all trims are applied at once. There are none
+     * if the partitions are trimmed at the same time of appending. May read index files.
+     */
+    public List<Long> needingSearch(Map<Long, Long> trims) {
+        LogStateMachine state = pages.state();
+        Map<Long, Long> oldestKept = new HashMap<>();
+        List<Long> logIds = new ArrayList<>();
+        new TreeMap<>(trims)
+                .forEach((logId, offset) -> topicOf(logId)
+                        .filter(_ -> state.logs()
+                                .describe(logId)
+                                .filter(log -> log.startOffset() < offset)
+                                .isPresent())
+                        .filter(topic -> lsnAt(logId, offset - 1)
+                                >= oldestKept.computeIfAbsent(topic.id(), _ -> oldestKeptLsn(topic, trims)))
+                        .ifPresent(_ -> logIds.add(logId)));
+        return logIds;
+    }
+
+    private long oldestKeptLsn(KnownTopic topic, Map<Long, Long> trims) {
+        return IntStream.range(0, topic.partitions())
+                .mapToObj(number -> pages.state().logs().describe(topic.partition(number)))
+                .flatMap(Optional::stream)
+                .mapToLong(log -> lsnAt(log.id(), trims.getOrDefault(log.id(), 0L)))
+                .min()
+                .orElse(Long.MAX_VALUE);
+    }
+
+    private long lsnAt(long logId, long offset) {
+        return pages.state().batches().locate(logId, offset, 1).stream()
+                .mapToLong(BatchLocation::lsn)
+                .findFirst()
+                .orElse(Long.MAX_VALUE);
+    }
+
+    /**
+     * Marks the values that the trims would uncover. The caller must apply all trims with one command.
+     *
+     * @throws TimeoutException if the search takes longer than {@code patience}. The next call continues it
+     */
+    public <E extends Exception> void prepare(Map<Long, Long> trims, Duration patience, Applier<E> applier)
+            throws IOException, TimeoutException, E {
+        long beganNanos = environment.nanoTime();
+        for (long logId : needingSearch(trims)) {
+            var progress = new Searched(
+                    logId, topicOf(logId).map(KnownTopic::partitions).orElse(0));
+            long end = Math.min(
+                    trims.getOrDefault(logId, 0L),
+                    pages.state().transactions().stableOffset(logId).orElse(0));
+            for (long next = Objects.requireNonNullElse(searched.getIfPresent(progress), 0L); next < end; ) {
+                next = search(logId, next, end, applier);
+                searched.put(progress, next);
+                if (next < end
+                        && Duration.ofNanos(environment.nanoTime() - beganNanos).compareTo(patience) > 0) {
+                    throw new TimeoutException("the search has reached offset " + next);
+                }
+            }
+        }
+    }
+
+    /** Searches for as many keys as fit into the memory, and returns the offset at which to continue. */
+    private <E extends Exception> long search(long logId, long from, long to, Applier<E> applier)
+            throws IOException, TimeoutException, E {
+        Map<ByteBuffer, HiddenValues.Candidate> newest = new HashMap<>();
+        long[] bytes = {0};
+        long next = new RecordScan(pages, logId).skippingLosses().visit(from, to, (offset, record, _) -> {
+            ByteBuffer key = record.key();
+            if (key != null) {
+                if (bytes[0] >= Threshold.COMPACTION_KEY_BYTES.or(KEY_BYTES)) {
+                    return false;
+                }
+                bytes[0] += key.remaining() + KEY_OVERHEAD_BYTES;
+                ByteBuffer copy = ByteBuffer.allocate(key.remaining()).put(key).flip();
+                newest.put(copy, new HiddenValues.Candidate(offset, copy, !record.deletes()));
+            }
+            return true;
+        });
+        for (var other :
+                hidden.hiddenBy(pages, logId, List.copyOf(newest.values())).entrySet()) {
+            List<Long> unmarked = other.getValue().stream()
+                    .filter(offset -> !pages.state().keys().isSuperseded(other.getKey(), offset))
+                    .toList();
+            for (List<Long> part : Lists.partition(unmarked, RANGES_PER_COMMAND)) {
+                var ranges = new OffsetRanges.Builder();
+                part.forEach(offset -> ranges.add(offset, offset + 1));
+                applier.apply(new Command.Supersede(other.getKey(), ranges.build()));
+            }
+        }
+        return next;
+    }
+}
