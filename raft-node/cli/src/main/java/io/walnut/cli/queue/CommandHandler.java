@@ -47,7 +47,9 @@ final class CommandHandler implements QueueConsumer.Handler {
     private static final List<String> VARIABLES =
             List.of("WALNUT_JOB_LOG=", "WALNUT_JOB_OFFSET=", "WALNUT_JOB_ATTEMPT=", "WALNUT_JOB_FILE=");
 
-    record Options(@Nullable String resultLog, boolean jobFile, Duration killAfter) {}
+    /** @param sharedOutput for the lines of commands that run at the same time; null if each prints by itself */
+    record Options(
+            @Nullable String resultLog, @Nullable PrintStream sharedOutput, boolean jobFile, Duration killAfter) {}
 
     private final Program program;
     private final Options options;
@@ -73,8 +75,8 @@ final class CommandHandler implements QueueConsumer.Handler {
     public List<LogAppend> process(Job job)
             throws IOException, InterruptedException, RejectedJobException, ReturnedJobException {
         try (JobFile file = options.jobFile ? JobFile.write(job) : null;
-                var command = new RunningCommand(
-                        program, environment(job, file), job.value(), options.resultLog != null, options.killAfter)) {
+                var command =
+                        new RunningCommand(program, environment(job, file), job.value(), output(), options.killAfter)) {
             int code = command.awaitExit();
             // A command that has not looked at its job cannot have failed because of it.
             if (code != 0 && !command.hasReadInput() && (file == null || !file.wasRead())) {
@@ -95,6 +97,13 @@ final class CommandHandler implements QueueConsumer.Handler {
             boolean _ = Uninterruptibles.awaitUninterruptibly(stopping, START_PAUSE);
             throw new ReturnedJobException(reason);
         }
+    }
+
+    private @Nullable Output output() {
+        if (options.resultLog != null) {
+            return Output.asResult();
+        }
+        return options.sharedOutput == null ? null : Output.asLinesTo(options.sharedOutput);
     }
 
     private void requireStarted(int code) throws CannotStartException {

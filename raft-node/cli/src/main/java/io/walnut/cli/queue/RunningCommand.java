@@ -3,7 +3,6 @@ package io.walnut.cli.queue;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 
 import com.google.common.util.concurrent.Uninterruptibles;
-import java.io.ByteArrayOutputStream;
 import java.io.File;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -37,7 +36,7 @@ final class RunningCommand implements AutoCloseable {
 
     private final @Nullable Pipe outputPipe;
     private final byte[] input;
-    private final ByteArrayOutputStream output = new ByteArrayOutputStream();
+    private final @Nullable Output output;
     private final Duration killAfter;
 
     /** Also the id of the command's session and process group. */
@@ -48,12 +47,16 @@ final class RunningCommand implements AutoCloseable {
     private boolean ended;
     private long activeNanos = System.nanoTime();
 
-    /** @param killAfter the time between SIGTERM and SIGKILL */
-    RunningCommand(Program program, List<String> environment, byte[] input, boolean keepOutput, Duration killAfter)
+    /**
+     * @param output where the command's standard output goes; null to share that of this process
+     * @param killAfter the time between SIGTERM and SIGKILL
+     */
+    RunningCommand(Program program, List<String> environment, byte[] input, @Nullable Output output, Duration killAfter)
             throws CannotStartException {
         this.input = input;
         this.killAfter = killAfter;
-        this.outputPipe = keepOutput ? new Pipe() : null;
+        this.outputPipe = output == null ? null : new Pipe();
+        this.output = output;
         try {
             this.pid = program.start(environment, inputPipe, outputPipe);
         } catch (CannotStartException | RuntimeException | Error e) {
@@ -69,7 +72,7 @@ final class RunningCommand implements AutoCloseable {
     int awaitExit() throws IOException, InterruptedException {
         while (exitCode == RUNNING) {
             Thread.sleep(step());
-            requireOutputWithinLimit();
+            checkOutput();
         }
         return exitCode;
     }
@@ -87,16 +90,19 @@ final class RunningCommand implements AutoCloseable {
         return true;
     }
 
-    /** Returns what the command has printed so far. */
     byte[] output() throws IOException {
+        if (output == null) {
+            return new byte[0];
+        }
         boolean _ = drain();
-        requireOutputWithinLimit();
-        return output.toByteArray();
+        output.end();
+        output.check();
+        return output.kept();
     }
 
-    private void requireOutputWithinLimit() throws IOException {
-        if (output.size() > QueueSubcommand.MAX_RESULT_BYTES) {
-            throw new IOException("the command has printed more than 16 MiB");
+    private void checkOutput() throws IOException {
+        if (output != null) {
+            output.check();
         }
     }
 
@@ -135,15 +141,13 @@ final class RunningCommand implements AutoCloseable {
 
     private boolean drain() {
         int total = 0;
-        while (outputPipe != null && total < LARGEST_PIPE_BYTES) {
+        while (outputPipe != null && output != null && total < LARGEST_PIPE_BYTES) {
             byte[] bytes = outputPipe.read();
             if (bytes.length == 0) {
                 break;
             }
             total += bytes.length;
-            if (output.size() <= QueueSubcommand.MAX_RESULT_BYTES) {
-                output.writeBytes(bytes);
-            }
+            output.add(bytes);
         }
         return total > 0;
     }
@@ -193,6 +197,10 @@ final class RunningCommand implements AutoCloseable {
                 terminate();
             }
             boolean _ = reap();
+            if (output != null) {
+                boolean _ = drain();
+                output.end();
+            }
         } finally {
             closePipes();
         }

@@ -14,6 +14,7 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -113,8 +114,14 @@ final class WorkCommand extends QueueSubcommand {
         if (resultLog != null) {
             List<String> _ = walnut.partitioned(resultLog).logs();
         }
-        var handler =
-                new CommandHandler(program, new CommandHandler.Options(resultLog, jobFile, killAfter), terminal.err());
+        var handler = new CommandHandler(
+                program,
+                new CommandHandler.Options(
+                        resultLog,
+                        concurrency > 1 ? new PrintStream(terminal.out(), false, StandardCharsets.UTF_8) : null,
+                        jobFile,
+                        killAfter),
+                terminal.err());
         Duration cleanupTime = killAfter.plus(RunningCommand.KILL_WAIT.multipliedBy(2));
         QueueConsumer.Builder consumer = queue.consumer(handler)
                 .concurrency(concurrency)

@@ -214,6 +214,18 @@ class QueueWorkTest {
                 .containsExactly("0027\n1000\n0\n1\n2\nSigBlk:\t0000000000000000\nSigIgn:\t0000000000000000\n");
     }
 
+    @Test
+    void linesOfConcurrentCommandsDoNotMix() throws Exception {
+        input("a");
+        input("b");
+        // Each command ends its line only after both have begun theirs.
+        Path script =
+                script("cat; : >begun$WALNUT_JOB_OFFSET; until [ -e begun0 -a -e begun1 ]; do sleep 0.1; done; echo");
+        AllPorts.Run run =
+                ports.run("", "queue work %s %s --until-empty --concurrency 2 -- %s".formatted(log, log, script));
+        assertThat(run.out().lines()).containsExactlyInAnyOrder("a", "b");
+    }
+
     /** The first command outlasts the grace period. The second gets SIGTERM just before the worker, as can happen under systemd. */
     @Test
     void aStopCostsNoAttempt() throws Exception {
