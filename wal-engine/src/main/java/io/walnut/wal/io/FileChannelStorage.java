@@ -7,6 +7,7 @@ import java.nio.channels.AsynchronousFileChannel;
 import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileStore;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -63,11 +64,13 @@ public final class FileChannelStorage implements Storage {
 
     /**
      * Returns whether direct I/O is possible in units of {@link Blocks#BYTES}. The JDK requires multiples of the block size
-     * that the file system reports, which can be a megabyte on a network file system.
+     * that the file system reports, which can be a megabyte on a network file system. On btrfs, some kernels keep zeros
+     * in the page cache if another process reads a file during a direct write.
      */
     static boolean supportsDirectBlocks(Path directory) {
         try {
-            return Files.getFileStore(directory).getBlockSize() <= Blocks.BYTES;
+            FileStore store = Files.getFileStore(directory);
+            return store.getBlockSize() <= Blocks.BYTES && !store.type().equals("btrfs");
         } catch (IOException | UnsupportedOperationException e) { // for example if /proc is hidden
             LOG.debug("cannot determine the block size of {}; writing through the page cache", directory, e);
             return false;
