@@ -127,6 +127,12 @@ final class EncryptedObjectStore implements ObjectStore {
     }
 
     @Override
+    public void deleteWithoutTrace(String name) throws IOException {
+        store.deleteWithoutTrace(name);
+        headers.invalidate(name);
+    }
+
+    @Override
     public void delete(String name) throws IOException {
         store.delete(name);
         headers.invalidate(name);

@@ -61,6 +61,11 @@ public interface ObjectStore extends AutoCloseable {
     /** Durably deletes an object, if it exists. */
     void delete(String name) throws IOException;
 
+    /** Like {@link #delete}, but leaves neither an old version nor a delete marker in a versioned bucket, if the store allows that. */
+    default void deleteWithoutTrace(String name) throws IOException {
+        delete(name);
+    }
+
     /** Locks an object at least as long and as strictly as requested. Fails if the store does not support Object Lock. */
     default void lock(String name, ObjectLock lock) throws IOException {
         throw new IOException(this + " does not support Object Lock; use an S3 bucket that has it enabled");

@@ -185,6 +185,34 @@ final class S3ObjectStore implements ObjectStore {
     }
 
     @Override
+    public void deleteWithoutTrace(String name) throws IOException {
+        String key = key(name);
+        if (!callUnlessMissing(s3 -> deleteVersion(s3, key)).orElse(true)) {
+            delete(name);
+        }
+    }
+
+    /** Returns false if the bucket has no versions, or if its policy or a lock keeps them. Reads the object, so it should be small. */
+    private boolean deleteVersion(S3Client s3, String key) throws IOException {
+        String version;
+        try (var in = s3.getObject(request -> request.bucket(bucket).key(key))) {
+            version = in.response().versionId();
+        }
+        if (version == null) {
+            return false;
+        }
+        try {
+            s3.deleteObject(request -> request.bucket(bucket).key(key).versionId(version));
+            return true;
+        } catch (S3Exception e) {
+            if (e.statusCode() >= SERVER_ERROR || THROTTLING.contains(e.statusCode())) {
+                throw e;
+            }
+            return false;
+        }
+    }
+
+    @Override
     public void lock(String name, ObjectLock lock) throws IOException {
         String key = key(name);
         try {

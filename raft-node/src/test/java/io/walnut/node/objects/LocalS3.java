@@ -42,6 +42,7 @@ import javax.net.ssl.SSLContext;
 /** The bucket "bucket" on loopback. Checks signatures of version 4, and lists two objects per page. One thread serves it. */
 public final class LocalS3 implements AutoCloseable {
     private static final InetSocketAddress ANY_PORT = new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0);
+    private static final String VERSION_ID = "v7";
     static final String SECRET = "a/secret+key";
     private static final Pattern AUTHORIZATION =
             Pattern.compile("AWS4-HMAC-SHA256 Credential=id/(\\S+), ?SignedHeaders=(\\S+), ?Signature=(\\w+)");
@@ -64,6 +65,9 @@ public final class LocalS3 implements AutoCloseable {
 
     /** Replaces the list of objects, unless it is empty. */
     volatile String listing = "";
+
+    volatile boolean versioned;
+    final Queue<String> deleteMarkers = new ConcurrentLinkedQueue<>();
 
     /** Whether a request for a range gets the whole object. */
     volatile boolean ignoresRanges;
@@ -157,13 +161,29 @@ public final class LocalS3 implements AutoCloseable {
         } else if (exchange.getRequestMethod().equals("PUT")) {
             put(exchange, key, body);
         } else if (exchange.getRequestMethod().equals("DELETE")) {
-            objects.remove(key);
-            exchange.sendResponseHeaders(204, -1);
+            delete(exchange, key);
         } else if (objects.containsKey(key)) {
+            if (versioned) {
+                exchange.getResponseHeaders().add("x-amz-version-id", VERSION_ID);
+            }
             get(exchange, objects.get(key));
         } else {
             error(exchange, 404, "NoSuchKey");
         }
+    }
+
+    private void delete(HttpExchange exchange, String key) throws IOException {
+        boolean ofVersion =
+                ("versionId=" + VERSION_ID).equals(exchange.getRequestURI().getQuery());
+        if (ofVersion && objectLock) {
+            error(exchange, 403, "AccessDenied");
+            return;
+        }
+        if (versioned && !ofVersion) {
+            deleteMarkers.add(key);
+        }
+        objects.remove(key);
+        exchange.sendResponseHeaders(204, -1);
     }
 
     private void get(HttpExchange exchange, byte[] object) throws IOException {

@@ -214,4 +214,22 @@ class ObjectStoreTest {
             }
         }
     }
+
+    @Test
+    void aVersionedBucketKeepsADeleteMarkerOnlyIfItRefusesToDeleteTheVersion() throws IOException {
+        try (var bucket = new LocalS3();
+                ObjectStore store = LocalS3.open("s3://bucket", bucket.variables())) {
+            for (String name : List.of("plain", "versioned", "locked")) {
+                store.put(name, ByteBuffer.allocate(0));
+            }
+            store.deleteWithoutTrace("plain");
+            bucket.versioned = true;
+            store.deleteWithoutTrace("versioned");
+            store.deleteWithoutTrace("missing");
+            bucket.objectLock = true;
+            store.deleteWithoutTrace("locked");
+            assertThat(bucket.objects).isEmpty();
+            assertThat(bucket.deleteMarkers).containsExactly("locked");
+        }
+    }
 }
