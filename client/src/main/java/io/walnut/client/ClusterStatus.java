@@ -230,7 +230,19 @@ public record ClusterStatus(
             long paddingBytes,
             long reclaimableBytes,
             long dueBytes,
-            List<LogSize> largestLogs) {
+            List<LogSize> largestLogs,
+            ForRecovery recovery) {
+        /** Creates the contents of a disk that keeps nothing for recovery. */
+        public Contents(
+                long liveBytes,
+                long deadBytes,
+                long paddingBytes,
+                long reclaimableBytes,
+                long dueBytes,
+                List<LogSize> largestLogs) {
+            this(liveBytes, deadBytes, paddingBytes, reclaimableBytes, dueBytes, largestLogs, new ForRecovery(0, 0, 0));
+        }
+
         static Contents of(DiskUse disk) {
             return new Contents(
                     disk.getLiveBytes(),
@@ -240,9 +252,19 @@ public record ClusterStatus(
                     disk.getDueBytes(),
                     disk.getLargestLogsList().stream()
                             .map(log -> new LogSize(log.getName(), log.getBytes()))
-                            .toList());
+                            .toList(),
+                    new ForRecovery(disk.getDeletedLogs(), disk.getDeletedBytes(), disk.getBackupBytes()));
         }
     }
+
+    /**
+     * What a node keeps so that mistakes can be undone.
+     *
+     * @param deletedLogs the number of deleted logs and topics that can be brought back
+     * @param deletedBytes the size of their records that are not archived
+     * @param backupBytes the size of the segments that stay whole until the next backup has copied them
+     */
+    public record ForRecovery(long deletedLogs, long deletedBytes, long backupBytes) {}
 
     /** The size of a log's live records that are not archived. */
     public record LogSize(String name, long bytes) {}

@@ -61,11 +61,13 @@ final class LeasedLog {
                 try {
                     tail.takeArrived(records, options.maxRecords(), MAX_BATCH_BYTES);
                 } catch (WalnutException.OffsetTrimmed e) {
-                    processor.process(records);
-                    if (isWorking()) {
-                        processor.skipTo(e.startOffset());
-                        onFailure.accept(e);
+                    skipGap(records, e.startOffset(), e);
+                    return;
+                } catch (WalnutException.ChecksumMismatch e) {
+                    if (!e.isLossAccepted()) {
+                        throw e;
                     }
+                    skipGap(records, e.endOffset(), e);
                     return;
                 }
                 processor.process(records);
@@ -73,6 +75,15 @@ final class LeasedLog {
                     stopped.await(); // a sealed log stays leased, or the workers would keep taking it
                 }
             }
+        }
+    }
+
+    /** Processes the records before a gap, and continues behind it. */
+    private void skipGap(List<StoredRecord> before, long endOffset, WalnutException gap) throws Exception {
+        processor.process(before);
+        if (isWorking()) {
+            processor.skipTo(endOffset);
+            onFailure.accept(gap);
         }
     }
 

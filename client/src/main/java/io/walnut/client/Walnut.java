@@ -909,6 +909,41 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         return async.run(() -> delete(log));
     }
 
+    /** Lists the deleted logs and topics whose names start with a prefix and that can be brought back, by name and then oldest first. */
+    public List<DeletedLog> listDeleted(String prefix) {
+        return new DeletedLogCalls(cluster).list(prefix);
+    }
+
+    /**
+     * Brings back a deleted log or topic with all that it had, under its own name or another one.
+     *
+     * @throws WalnutException.LogExists if that name is taken
+     * @throws WalnutException.LogNotFound if the deletion has become final
+     */
+    public void undelete(DeletedLog log, String name) {
+        new DeletedLogCalls(cluster).undelete(log, name);
+    }
+
+    /** Makes a deletion final, which frees its space. */
+    public void purge(DeletedLog log) {
+        new DeletedLogCalls(cluster).purge(log);
+    }
+
+    /** Lists deleted logs without blocking; see {@link #listDeleted}. */
+    public CompletableFuture<List<DeletedLog>> listDeletedAsync(String prefix) {
+        return async.supply(() -> listDeleted(prefix));
+    }
+
+    /** Brings back a deleted log without blocking; see {@link #undelete}. */
+    public CompletableFuture<Void> undeleteAsync(DeletedLog log, String name) {
+        return async.run(() -> undelete(log, name));
+    }
+
+    /** Makes a deletion final without blocking; see {@link #purge}. */
+    public CompletableFuture<Void> purgeAsync(DeletedLog log) {
+        return async.run(() -> purge(log));
+    }
+
     private static <T> T orTopic(Supplier<T> onLog, Supplier<T> onTopic) {
         try {
             return onLog.get();

@@ -321,6 +321,11 @@ public abstract sealed class WalnutException extends RuntimeException {
             return detail.getStartOffset();
         }
 
+        /** Returns whether an operator has accepted the loss of these records, so that no repair will bring them back. */
+        public boolean isLossAccepted() {
+            return detail.getDamage().getAccepted();
+        }
+
         /** Returns the offset after the damaged batch, at which a read can continue; 0 for an append. */
         public long endOffset() {
             return detail.getEndOffset();

@@ -136,7 +136,8 @@ public final class Worker implements AutoCloseable {
 
         /**
          * Sets a listener for failures, which gets the name of the log as well. By default they are logged. The worker tries again
-         * after each failure, except after {@link WalnutException.OffsetTrimmed}, where it continues at the start of the log. An
+         * after each failure, except after {@link WalnutException.OffsetTrimmed}, where it continues at the start of the log, and
+         * after an {@linkplain WalnutException.ChecksumMismatch#isLossAccepted accepted loss}, where it continues behind the lost records. An
          * {@link Error} is passed as the cause of an {@link ExecutionException}.
          */
         public Builder onFailure(BiConsumer<String, Exception> listener) {

@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -75,9 +76,7 @@ final class LogMaintenance implements AutoCloseable {
                 "renew the locks of jobs",
                 () -> group.clock().now().ifPresent(now -> leader.locks().step(now.millis())));
         repeatWhileLeader("store idempotency keys", this::storeIdempotencyKeys);
-        repeatWhileLeader(
-                "forget deleted logs",
-                () -> forgetDeletedLogs(config.tierStore().isPresent()));
+        repeatWhileLeader("forget deleted logs", this::forgetDeletedLogs);
     }
 
     private void repeatWhileLeader(String action, Runnable task) {
@@ -152,15 +151,15 @@ final class LogMaintenance implements AutoCloseable {
         }
     }
 
-    /** Deleting a log must remain a way out of a full disk or heap. Without a store, no sweep would ever forget it. Does not block. */
-    private void forgetDeletedLogs(boolean hasStore) {
-        if (forgetting.isDone()
-                && pages.state().deletedLogs().size() > 0
-                && (!hasStore
-                        || leader.freeSpace().isFull()
-                        || leader.heap().usage().bytes()
-                                >= leader.heap().smallestLimit().bytes())) {
-            forgetting = leader.submit(new Command.ForgetDeletedLogs());
+    /** Does not block. */
+    private void forgetDeletedLogs() {
+        if (forgetting.isDone()) {
+            OptionalLong nowMs = group.clock().now().stream()
+                    .mapToLong(ClusterClock.Time::earliestMs)
+                    .findAny();
+            leader.deleted()
+                    .due(pages.state().deletedLogs(), nowMs)
+                    .ifPresent(command -> forgetting = leader.submit(command));
         }
     }
 

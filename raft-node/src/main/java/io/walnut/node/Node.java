@@ -183,6 +183,7 @@ public final class Node implements AutoCloseable {
                                             group,
                                             config,
                                             service.imports(),
+                                            service.restores(),
                                             service.queues(),
                                             logs.leader().finalizer(),
                                             logs.tier().admin(),

@@ -75,7 +75,7 @@ public final class Members implements AutoCloseable {
         return ports.get((n - 1) * PORT_KINDS.size() + PORT_KINDS.indexOf(kind));
     }
 
-    String peers() {
+    public String peers() {
         return each(n -> "n%d=127.0.0.1:%d:%d".formatted(n, port(n, "peer"), port(n, "client")));
     }
 

@@ -40,6 +40,7 @@ final class FinalChecks {
             "StateUpgrade.supportSettings",
             // Caches with a limit.
             "BatchCommands.unpacked",
+            "BackupMarks.marks",
             "KeyIndex.tails",
             "RangeCache",
             "RateLimiter.accounts",

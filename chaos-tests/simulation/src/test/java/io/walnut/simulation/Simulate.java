@@ -5,7 +5,6 @@ import ch.qos.logback.classic.Logger;
 import io.walnut.node.raft.repair.RepairWorld;
 import io.walnut.node.simulation.Simulation;
 import io.walnut.simulation.model.Coverage;
-import io.walnut.simulation.model.KnownFault;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
@@ -26,7 +25,7 @@ public final class Simulate {
     public static void main(String[] args) {
         double minutes = Double.parseDouble(args[0]);
         long first = args.length > 1 ? Long.parseLong(args[1]) : System.currentTimeMillis();
-        KnownFault.checkListed();
+
         boolean repeats = Long.getLong("walnut.seed") != null;
         String world = System.getProperty("walnut.world", repeats ? "product" : "both");
         double repairMinutes = switch (world) {

@@ -390,7 +390,7 @@ class WalnutCliTest {
                 new Bad(ExitCode.USAGE, "--clients is 0", "bench", "append", "--clients", "0"),
                 new Bad(
                         ExitCode.USAGE,
-                        "expected one of create, ls, describe, alter, grow, declare, fence, compact, seal, rm; see 'walnut log --help'",
+                        "expected one of create, ls, describe, alter, grow, declare, fence, compact, seal, rm, undelete, purge; see 'walnut log --help'",
                         "log"),
                 new Bad(ExitCode.USAGE, "no command given; expected one of log, append")));
         for (Bad bad : bads) {

@@ -13,7 +13,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -65,6 +68,14 @@ class ArchiveCommandsTest {
             run(0, "cluster", "archive", endpoints);
 
             walnut.append("orders", Record.of(new byte[10]));
+            var processed = new LinkedBlockingQueue<Long>();
+            try (var _ = walnut.worker("ship", List.of("orders")).start((_, records) -> {
+                records.forEach(record -> processed.add(record.offset()));
+                return List.of();
+            })) {
+                assertThat(processed.poll(30, TimeUnit.SECONDS)).isEqualTo(LOST);
+            }
+            walnut.removeCursor("orders", "ship");
             assertThat(queue.take(1, Duration.ofSeconds(20)))
                     .singleElement()
                     .extracting(job -> job.record().offset())

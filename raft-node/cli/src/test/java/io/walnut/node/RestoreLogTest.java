@@ -14,7 +14,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.common.hash.Hashing;
 import io.walnut.client.Header;
+import io.walnut.client.Job;
 import io.walnut.client.JobQueue;
+import io.walnut.client.LogInfo;
 import io.walnut.client.LogReader;
 import io.walnut.client.LogSettings;
 import io.walnut.client.QueueSettings;
@@ -173,8 +175,8 @@ class RestoreLogTest {
         assertThat(walnut.cursor("state-again", "billing")).hasValue(700);
         assertThat(restore(1, "state", "state-again")).contains("overwrites nothing");
         run(0, "cluster", "hash", "--endpoints", cluster.endpoints());
-        await("the audit log has the import", () -> audited().contains("to_offset: 1004"));
-        assertThat(audited()).doesNotContain("secret");
+        await("the audit log has the import", () -> audited().contains("FinishRestore"));
+        assertThat(audited()).contains("state-again").doesNotContain("secret", "billing");
     }
 
     @Test
@@ -182,15 +184,18 @@ class RestoreLogTest {
         walnut.createLog("jobs");
         walnut.append("jobs", keyed(0), keyed(1), keyed(2), keyed(3));
         JobQueue queue = walnut.queue("jobs", "q");
-        queue.create(QueueSettings.DEFAULTS.withMaxAttempts(7));
-        queue.ack(queue.take(3, Duration.ZERO).get(1));
+        queue.create(QueueSettings.DEFAULTS.withMaxAttempts(7).withBackoff(Duration.ZERO));
+        List<Job> taken = queue.take(3, Duration.ZERO);
+        queue.ack(taken.get(1));
+        queue.release(List.of(taken.get(0).receipt()), "failed");
         backUp();
         restore(0, "jobs", "jobs-again");
         JobQueue restored = walnut.queue("jobs-again", "q");
         assertThat(restored.describe().maxAttempts()).isEqualTo(7);
         assertThat(restored.take(10, Duration.ZERO))
-                .extracting(job -> job.record().offset())
-                .containsExactly(0L, 2L, 3L);
+                .extracting(job -> job.record().offset() + " in attempt " + job.attempt())
+                .containsExactly("0 in attempt 2", "3 in attempt 1");
+        assertThat(restored.describe().locked()).isEqualTo(3);
     }
 
     private static String audited() {
@@ -221,7 +226,7 @@ class RestoreLogTest {
     }
 
     @Test
-    void aFailedRestoreKeepsWritersOutAndContinuesWhereItStopped() throws Exception {
+    void aFailedRestoreStaysHiddenAndContinuesWhereItStopped() throws Exception {
         walnut.createLog("large");
         walnut.append("large", Record.of(new byte[1 << 20]), record("small"));
         String first = backUp().get("id").asText();
@@ -230,8 +235,11 @@ class RestoreLogTest {
         Path block = BackupTest.damageBelow(backups);
 
         assertThat(restore(7, "large", "copy")).contains("offset 2", "unfinished");
-        assertThat(walnut.describe("copy").endOffset()).isEqualTo(2);
-        assertThatThrownBy(() -> walnut.append("copy", record("intruder"))).isInstanceOf(WalnutException.Fenced.class);
+        assertThat(walnut.list("copy")).isEmpty();
+        LogInfo working = walnut.list("_restore/").getFirst();
+        assertThat(working.endOffset()).isEqualTo(2);
+        assertThatThrownBy(() -> walnut.append(working.name(), record("intruder")))
+                .isInstanceOf(WalnutException.Fenced.class);
         assertThat(restore(1, "large", "copy", "--backup", first))
                 .contains("unfinished restore of another log or point");
 

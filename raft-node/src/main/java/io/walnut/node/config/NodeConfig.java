@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  * @param segmentBytes size of a segment file of the WAL
  * @param openSegments sealed segments that the WAL keeps open
  * @param eraseWithin time within which removed records leave the files and the archive; zero for no deadline
+ * @param keepDeleted time for which a deletion can be undone
  * @param electionTimeout shortest time without a leader after which a node stands for election
  * @param finalizeAfter how long all members support a newer version of the state before the leader switches to it
  * @param catchUpBytes bytes per second for all readers that are far behind the end of their log; 0 for no limit
@@ -50,6 +51,7 @@ public record NodeConfig(
         long segmentBytes,
         int openSegments,
         Duration eraseWithin,
+        Duration keepDeleted,
         Limits limits,
         Heap heap,
         Append append,
@@ -170,6 +172,7 @@ public record NodeConfig(
                 get(values, Settings.SEGMENT_SIZE),
                 get(values, Settings.OPEN_SEGMENTS),
                 get(values, Settings.ERASE_WITHIN),
+                get(values, Settings.KEEP_DELETED),
                 new Limits(
                         Math.toIntExact(get(values, Settings.RECORD_SIZE)),
                         Math.toIntExact(get(values, Settings.BATCH_SIZE)),

@@ -145,6 +145,11 @@ final class Settings {
             "0s",
             zeroOrDuration(Duration.ofSeconds(10), Duration.ofDays(3650)),
             "time within which removed records leave the files and the archive; 0s for no deadline");
+    static final Setting<Duration> KEEP_DELETED = new Setting<>(
+            "storage.keep-deleted",
+            "1d",
+            zeroOrDuration(Duration.ofSeconds(1), Duration.ofDays(3650)),
+            "time for which a deleted log or topic can be brought back; 0s for none");
     static final Setting<Duration> FINALIZE_AFTER = new Setting<>(
             "upgrade.finalize-after",
             "1d",
@@ -396,6 +401,7 @@ final class Settings {
             SEGMENT_SIZE,
             OPEN_SEGMENTS,
             ERASE_WITHIN,
+            KEEP_DELETED,
             RECORD_SIZE,
             BATCH_SIZE,
             ENTRY_SIZE,

@@ -57,6 +57,10 @@ final class DiskAnswer {
             text.append("; " + size(sealed.reclaimableBytes() - sealed.dueBytes())
                     + " are freed when more has collected, or by 'walnut cluster clean'");
         }
+        if (sealed.recovery().backupBytes() > 0) {
+            text.append("; " + size(sealed.recovery().backupBytes())
+                    + " stay whole for the next backup, unless space runs short");
+        }
         return text.toString();
     }
 
@@ -65,6 +69,12 @@ final class DiskAnswer {
             reasons.add(disk.contents().largestLogs().stream()
                     .map(log -> "'" + log.name() + "' " + size(log.bytes()))
                     .collect(Collectors.joining(", ", "the largest logs, without archived records: ", "")));
+        }
+        ClusterStatus.ForRecovery kept = disk.contents().recovery();
+        if (kept.deletedLogs() > 0) {
+            reasons.add("deleted logs and topics that can be brought back: " + kept.deletedLogs() + ", with "
+                    + size(kept.deletedBytes())
+                    + "; 'walnut log ls --deleted' lists them, and 'walnut log purge' frees their space now");
         }
         reasons.add(
                 disk.oldestLog().isEmpty()

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
+import io.walnut.protocol.admin.v1.ImportStateRequest;
 import io.walnut.protocol.v1.StoredBatch;
 import java.util.List;
 
@@ -26,7 +27,7 @@ final class AuditedRequest {
             case Message message -> {
                 Message.Builder known = message.newBuilderForType();
                 message.getAllFields().forEach((field, each) -> {
-                    if (!holdsRecords(field)) {
+                    if (!holdsUserData(field)) {
                         known.setField(field, cut(each));
                     }
                 });
@@ -46,8 +47,11 @@ final class AuditedRequest {
         };
     }
 
-    private static boolean holdsRecords(FieldDescriptor field) {
+    /** The state of a restored log has text that users supply, such as the errors of jobs. */
+    private static boolean holdsUserData(FieldDescriptor field) {
         return field.getType() == FieldDescriptor.Type.MESSAGE
-                && field.getMessageType().equals(StoredBatch.getDescriptor());
+                ? field.getMessageType().equals(StoredBatch.getDescriptor())
+                : field.equals(
+                        ImportStateRequest.getDescriptor().findFieldByNumber(ImportStateRequest.STATE_FIELD_NUMBER));
     }
 }

@@ -87,7 +87,10 @@ public final class GrpcErrors {
             case ServiceException.Damaged e ->
                 detail.setStartOffset(e.startOffset)
                         .setEndOffset(e.endOffset)
-                        .setDamage(Damage.newBuilder().setNodeId(e.nodeId).setMembers(e.members));
+                        .setDamage(Damage.newBuilder()
+                                .setNodeId(e.nodeId)
+                                .setMembers(e.members)
+                                .setAccepted(e.accepted));
         }
         return detail.build();
     }

@@ -7,6 +7,8 @@ import io.walnut.node.service.NodeService;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.DeletedLogOperations;
+import io.walnut.node.service.log.LogOperations;
 import io.walnut.node.service.log.SettingValues;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.topic.TopicDescription;
@@ -28,10 +30,14 @@ import io.walnut.protocol.v1.FindOffsetsRequest;
 import io.walnut.protocol.v1.FindOffsetsResponse;
 import io.walnut.protocol.v1.GrowTopicRequest;
 import io.walnut.protocol.v1.GrowTopicResponse;
+import io.walnut.protocol.v1.ListDeletedRequest;
+import io.walnut.protocol.v1.ListDeletedResponse;
 import io.walnut.protocol.v1.ListNumberedRequest;
 import io.walnut.protocol.v1.ListNumberedResponse;
 import io.walnut.protocol.v1.ListTopicsRequest;
 import io.walnut.protocol.v1.ListTopicsResponse;
+import io.walnut.protocol.v1.PurgeRequest;
+import io.walnut.protocol.v1.PurgeResponse;
 import io.walnut.protocol.v1.RouteRecordsRequest;
 import io.walnut.protocol.v1.RouteRecordsResponse;
 import io.walnut.protocol.v1.TopicReference;
@@ -39,7 +45,10 @@ import io.walnut.protocol.v1.TopicServiceGrpc;
 import io.walnut.protocol.v1.TopicTotals;
 import io.walnut.protocol.v1.TrimTopicRequest;
 import io.walnut.protocol.v1.TrimTopicResponse;
+import io.walnut.protocol.v1.UndeleteRequest;
+import io.walnut.protocol.v1.UndeleteResponse;
 import io.walnut.wal.logs.command.LogSeries;
+import java.util.List;
 import java.util.Optional;
 import java.util.TreeSet;
 
@@ -167,6 +176,51 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
         errors.answer(client, () -> {
             topics.delete(CallContexts.current(request), name(request.getTopic()));
             return DeleteTopicResponse.getDefaultInstance();
+        });
+    }
+
+    @Override
+    public void listDeleted(ListDeletedRequest request, StreamObserver<ListDeletedResponse> client) {
+        errors.answer(client, () -> {
+            List<DeletedLogOperations.Kept> page = service.deletedLogs()
+                    .list(
+                            CallContexts.current(),
+                            request.getPrefix(),
+                            request.getAfterId(),
+                            LogOperations.MAX_LISTED,
+                            Consistency.LINEARIZABLE);
+            var response = ListDeletedResponse.newBuilder()
+                    .setNextAfterId(
+                            page.size() < LogOperations.MAX_LISTED
+                                    ? 0
+                                    : page.getLast().log().id());
+            page.forEach(kept -> response.addLogsBuilder()
+                    .setLogId(kept.log().id())
+                    .setName(kept.log().name())
+                    .setPartitions(kept.log().partitions())
+                    .setDeletedMs(kept.log().deletedMs())
+                    .setKeptUntilMs(kept.untilMs())
+                    .setRecordCount(kept.log().records())
+                    .setBytes(kept.log().localBytes()));
+            return response.build();
+        });
+    }
+
+    @Override
+    public void undelete(UndeleteRequest request, StreamObserver<UndeleteResponse> client) {
+        errors.answer(client, () -> {
+            service.deletedLogs()
+                    .undelete(
+                            CallContexts.current(request), request.getName(), request.getLogId(), request.getNewName());
+            return UndeleteResponse.getDefaultInstance();
+        });
+    }
+
+    @Override
+    public void purge(PurgeRequest request, StreamObserver<PurgeResponse> client) {
+        errors.answer(client, () -> {
+            service.deletedLogs().purge(CallContexts.current(request), request.getName(), request.getLogId());
+            return PurgeResponse.getDefaultInstance();
         });
     }
 

@@ -1,6 +1,5 @@
 package io.walnut.node.keys;
 
-import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.node.task.Environment;
@@ -19,6 +18,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
@@ -26,7 +26,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.TimeoutException;
 import java.util.function.ObjLongConsumer;
-import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
@@ -37,7 +36,10 @@ public final class HiddenValues {
     /** For the lookups in one partition. */
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-    private final Supplier<LogStateMachine> state;
+    /** Records that are at most this many offsets apart are read in one scan, because they often share a batch. */
+    private static final int SCANNED_GAP = 1_000;
+
+    private final PageReader pages;
     private final KeyIndex keys;
     private final Environment environment;
 
@@ -46,8 +48,8 @@ public final class HiddenValues {
 
     private record Hashed(KeyHash hash, Candidate record) {}
 
-    public HiddenValues(Supplier<LogStateMachine> state, KeyIndex keys, Environment environment) {
-        this.state = state;
+    public HiddenValues(PageReader pages, KeyIndex keys, Environment environment) {
+        this.pages = pages;
         this.keys = keys;
         this.environment = environment;
     }
@@ -62,21 +64,22 @@ public final class HiddenValues {
 
     /** Returns the offsets of the candidates that hide a value, or may do so. */
     public Set<Long> hiding(long logId, List<Candidate> candidates) throws IOException {
-        LogStateMachine state = this.state.get();
+
+        LogStateMachine state = pages.state();
         Set<Long> hiding = new HashSet<>();
         for (Search search : searches(state, logId, candidates)) {
             // An open transaction hides records that may have any key, and that may be older than a candidate.
             long stable = state.transactions().stableOffset(search.other.id()).orElse(search.other.endOffset());
-            Optional<WriteOrder> unstable = state.batches().locate(search.other.id(), stable, 1).stream()
-                    .findFirst()
-                    .map(batch -> new WriteOrder(batch.lsn(), false, 0));
+            Optional<WriteOrder> unstable = state.batches()
+                    .firstStored(search.other.id(), stable)
+                    .map(batch -> new WriteOrder(batch.timestampMs(), batch.lsn(), false, 0));
             try {
                 for (Hashed each : unstable.isEmpty() ? List.<Hashed>of() : search.sorted) {
                     if (isAfter(state, logId, each.record, unstable)) {
                         hiding.add(each.record.offset);
                     }
                 }
-                eachOlderValue(state, logId, search, (record, _) -> hiding.add(record.offset));
+                eachOlderValue(logId, search, (record, _) -> hiding.add(record.offset));
             } catch (TimeoutException | PageReader.UnreadableException e) {
                 search.sorted.forEach(each -> hiding.add(each.record.offset));
             }
@@ -89,9 +92,8 @@ public final class HiddenValues {
      *
      * @param candidates at most one for each key
      */
-    Map<Long, SortedSet<Long>> hiddenBy(PageReader pages, long logId, List<Candidate> candidates)
-            throws IOException, TimeoutException {
-        LogStateMachine state = this.state.get();
+    Map<Long, SortedSet<Long>> hiddenBy(long logId, List<Candidate> candidates) throws IOException, TimeoutException {
+        LogStateMachine state = pages.state();
         Map<Long, SortedSet<Long>> hidden = new TreeMap<>();
         Map<ByteBuffer, Candidate> byKey = new HashMap<>();
         candidates.forEach(record -> byKey.put(record.key, record));
@@ -107,7 +109,7 @@ public final class HiddenValues {
                 }
                 return true;
             });
-            eachOlderValue(state, logId, search, (_, offset) -> offsets.add(offset));
+            eachOlderValue(logId, search, (_, offset) -> offsets.add(offset));
             hidden.put(otherId, offsets);
         }
         return hidden;
@@ -143,23 +145,44 @@ public final class HiddenValues {
         return searches;
     }
 
-    /** Counts an expired value too. Its own compaction removes it, and until then a corrected clock could revive it. */
-    private void eachOlderValue(LogStateMachine state, long logId, Search search, ObjLongConsumer<Candidate> found)
+    private void eachOlderValue(long logId, Search search, ObjLongConsumer<Candidate> found)
             throws IOException, TimeoutException {
         long otherId = search.other.id();
+        NavigableMap<Long, Candidate> byOffset = byNewestOffset(search);
+        // A record that is gone by now has expired, or has a successor that is newer than every candidate.
+        RecordScan.Visitor compare = (offset, value, _) -> {
+            Candidate own = byOffset.get(offset);
+            if (own != null
+                    && !value.deletes()
+                    && own.key.equals(value.key())
+                    && isAfter(pages.state(), logId, own, WriteOrder.of(pages.state(), otherId, offset, true))) {
+                found.accept(own, offset);
+            }
+            return true;
+        };
+        for (Long from = byOffset.ceilingKey(search.other.startOffset()); from != null; ) {
+            long last = from;
+            Long next = byOffset.higherKey(last);
+            for (; next != null && next - last <= SCANNED_GAP; next = byOffset.higherKey(last)) {
+                last = next;
+            }
+            long _ = new RecordScan(pages, otherId).skippingLosses().visit(from, last + 1, compare);
+            from = next;
+        }
+    }
+
+    /** Returns the candidates by the newest offset of their key in the other partition. */
+    private NavigableMap<Long, Candidate> byNewestOffset(Search search) throws IOException, TimeoutException {
         try {
             long[] offsets = keys.newestOffsets(
-                    otherId, search.sorted.stream().map(Hashed::hash).toList(), deadlineNanos());
+                    search.other.id(), search.sorted.stream().map(Hashed::hash).toList(), deadlineNanos());
+            NavigableMap<Long, Candidate> byOffset = new TreeMap<>();
             for (int i = 0; i < offsets.length; i++) {
-                Candidate record = search.sorted.get(i).record;
-                RecordPage.Run value = offsets[i] == KeyChecks.ABSENT
-                        ? null
-                        : keys.newest(otherId, record.key, deadlineNanos()).orElse(null);
-                if (value != null
-                        && isAfter(state, logId, record, WriteOrder.of(state, otherId, value.baseOffset(), true))) {
-                    found.accept(record, value.baseOffset());
+                if (offsets[i] != KeyChecks.ABSENT) {
+                    byOffset.put(offsets[i], search.sorted.get(i).record);
                 }
             }
+            return byOffset;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("this node is stopping");

@@ -11,6 +11,7 @@ import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.MalformedRecordException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.zip.CRC32C;
 
 /** Writes and reads the records of {@code Keys.idempotencyLog}. */
@@ -66,5 +67,19 @@ public final class IdempotencyLog {
             throw new IllegalStateException("the record has been decoded before", e);
         }
         return FirstAppend.read(id, record.value());
+    }
+
+    /** Decodes all records of a batch. */
+    public static List<FirstAppend> decodeAll(RecordPage.Run run) {
+        List<FirstAppend> all = new ArrayList<>();
+        try {
+            for (BatchView record = new BatchView().over(run.bytes()); record.next(); ) {
+                all.add(FirstAppend.read(
+                        KeyHash.read(Objects.requireNonNull(record.key()).slice()), record.value()));
+            }
+        } catch (MalformedRecordException e) {
+            throw new IllegalStateException("the leader has written the batch, and its checksum holds", e);
+        }
+        return all;
     }
 }

@@ -85,25 +85,26 @@ public final class TopicTrims {
                                 .describe(logId)
                                 .filter(log -> log.startOffset() < offset)
                                 .isPresent())
-                        .filter(topic -> lsnAt(logId, offset - 1)
-                                >= oldestKept.computeIfAbsent(topic.id(), _ -> oldestKeptLsn(topic, trims)))
+                        .filter(topic -> storedMsAt(logId, offset - 1)
+                                >= oldestKept.computeIfAbsent(topic.id(), _ -> oldestKeptMs(topic, trims)))
                         .ifPresent(_ -> logIds.add(logId)));
         return logIds;
     }
 
-    private long oldestKeptLsn(KnownTopic topic, Map<Long, Long> trims) {
+    private long oldestKeptMs(KnownTopic topic, Map<Long, Long> trims) {
         return IntStream.range(0, topic.partitions())
                 .mapToObj(number -> pages.state().logs().describe(topic.partition(number)))
                 .flatMap(Optional::stream)
-                .mapToLong(log -> lsnAt(log.id(), trims.getOrDefault(log.id(), 0L)))
+                .mapToLong(log -> storedMsAt(log.id(), trims.getOrDefault(log.id(), 0L)))
                 .min()
                 .orElse(Long.MAX_VALUE);
     }
 
-    private long lsnAt(long logId, long offset) {
-        return pages.state().batches().locate(logId, offset, 1).stream()
-                .mapToLong(BatchLocation::lsn)
-                .findFirst()
+    private long storedMsAt(long logId, long offset) {
+        return pages.state()
+                .batches()
+                .firstStored(logId, offset)
+                .map(BatchLocation::timestampMs)
                 .orElse(Long.MAX_VALUE);
     }
 
@@ -149,8 +150,7 @@ public final class TopicTrims {
             }
             return true;
         });
-        for (var other :
-                hidden.hiddenBy(pages, logId, List.copyOf(newest.values())).entrySet()) {
+        for (var other : hidden.hiddenBy(logId, List.copyOf(newest.values())).entrySet()) {
             List<Long> unmarked = other.getValue().stream()
                     .filter(offset -> !pages.state().keys().isSuperseded(other.getKey(), offset))
                     .toList();

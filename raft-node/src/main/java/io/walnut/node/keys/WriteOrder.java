@@ -9,9 +9,12 @@ import java.util.Optional;
 /**
  * The place of a record among the records of its key in all partitions of a topic. The Raft log orders them. Within one entry a value comes
  * after a delete, because an atomic append that deletes a key and writes it again may have copied the delete to another partition.
+ *
+ * <p>Stored times rise with the Raft log, so they matter only for partitions that were restored one after the other.
  */
-public record WriteOrder(long lsn, boolean isValue, int slot) implements Comparable<WriteOrder> {
-    private static final Comparator<WriteOrder> ORDER = Comparator.comparingLong(WriteOrder::lsn)
+public record WriteOrder(long storedMs, long lsn, boolean isValue, int slot) implements Comparable<WriteOrder> {
+    private static final Comparator<WriteOrder> ORDER = Comparator.comparingLong(WriteOrder::storedMs)
+            .thenComparingLong(WriteOrder::lsn)
             .thenComparing(WriteOrder::isValue)
             .thenComparingInt(WriteOrder::slot);
 
@@ -19,10 +22,10 @@ public record WriteOrder(long lsn, boolean isValue, int slot) implements Compara
     public static Optional<WriteOrder> of(LogStateMachine state, long logId, long offset, boolean isValue)
             throws IOException {
         try {
-            return state.batches().locate(logId, offset, 1).stream()
+            return state.batches()
+                    .firstStored(logId, offset)
                     .filter(batch -> batch.baseOffset() <= offset)
-                    .findFirst()
-                    .map(batch -> new WriteOrder(batch.lsn(), isValue, batch.slot()));
+                    .map(batch -> new WriteOrder(batch.timestampMs(), batch.lsn(), isValue, batch.slot()));
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }

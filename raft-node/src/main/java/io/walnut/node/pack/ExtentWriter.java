@@ -52,7 +52,7 @@ public final class ExtentWriter {
     public ExtentWriter withoutDeadRecords(LogStateMachine state) {
         if (state.version() >= StateVersion.REDUCED_ENTRIES) {
             state.batches()
-                    .span(logId, 0, 0)
+                    .keptSpan(logId)
                     .ifPresent(log ->
                             live = new LiveOffsets(endOffset, log.compaction().removed()));
         }

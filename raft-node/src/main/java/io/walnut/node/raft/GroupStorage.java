@@ -7,6 +7,7 @@ import io.walnut.node.raft.repair.DamagedStart;
 import io.walnut.node.raft.repair.StorageMaintenance;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.AppliedSignal;
+import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.state.StateStorage;
 import io.walnut.node.raft.storage.Damage;
@@ -65,6 +66,7 @@ public final class GroupStorage implements StateStorage {
     private volatile @Nullable Wal wal;
     private volatile @Nullable WalRaftLog log;
     private volatile @Nullable WalSize walSize;
+    private volatile LongSupplier freeBytes = () -> Long.MAX_VALUE;
 
     /**
      * Creates the storage without opening it.
@@ -88,6 +90,7 @@ public final class GroupStorage implements StateStorage {
         this.terms = new TermHistory(directory);
         this.maintenance = new StorageMaintenance(damage);
         snapshots.onSuspect(damage::suspect);
+        snapshots.keepForBackups(this::keptForBackups);
     }
 
     // ---- opening
@@ -136,6 +139,7 @@ public final class GroupStorage implements StateStorage {
             LongSupplier freeBytes,
             Duration eraseWithin,
             Consumer<Throwable> onBroken) {
+        this.freeBytes = freeBytes;
         WalRaftLog open = log;
         if (open != null) {
             maintenance.start(
@@ -292,9 +296,20 @@ public final class GroupStorage implements StateStorage {
         return Optional.ofNullable(walSize);
     }
 
-    /** Returns the lowest LSN that the state needs. */
+    /** Returns the lowest LSN that the state or the next backup needs. */
     long neededLsn() {
-        return state.neededLsn();
+        return Math.min(state.neededLsn(), keptForBackups());
+    }
+
+    private long keptForBackups() {
+        return state instanceof LogsState logs && !isShortOfSpace()
+                ? logs.keptForBackups(System.currentTimeMillis())
+                : Long.MAX_VALUE;
+    }
+
+    /** See {@link SpacePressure#isShort}. */
+    boolean isShortOfSpace() {
+        return pressure(freeBytes).isShort(walSize().map(WalSize::bytes).orElse(0L));
     }
 
     /** Returns whether the segments that the state does not need add up to at least one full segment. */
@@ -308,6 +323,6 @@ public final class GroupStorage implements StateStorage {
     }
 
     private long unneededBytes(Wal open) {
-        return open.bytesBelow(Math.min(applied.index(), state.neededLsn()));
+        return open.bytesBelow(Math.min(applied.index(), neededLsn()));
     }
 }

@@ -241,6 +241,11 @@ public final class RaftGroupNode implements AutoCloseable {
         return storage.walSize();
     }
 
+    /** Returns whether this member's disk has no space for what is kept only for a recovery. */
+    public boolean isShortOfSpace() {
+        return storage.isShortOfSpace();
+    }
+
     /** Returns the index of the latest durable snapshot of this member, or -1. */
     public long latestSnapshot() {
         SnapshotInfo latest = stateMachine.getLatestSnapshot();

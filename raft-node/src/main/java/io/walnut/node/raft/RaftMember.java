@@ -75,6 +75,11 @@ public interface RaftMember {
 
     long freeDiskBytes();
 
+    /** Returns whether this member's disk has no space for what is kept only for a recovery. */
+    default boolean isShortOfSpace() {
+        return storageFull().isPresent();
+    }
+
     void reportHeap(long limitBytes, boolean nearlyFull);
 
     void reportArchive(boolean unavailable, boolean damaged, boolean shared);

@@ -132,4 +132,9 @@ public record RatisMember(RaftGroupNode group, Environment environment) implemen
     public void reportArchive(boolean unavailable, boolean damaged, boolean shared) {
         group.health().reportArchive(unavailable, damaged, shared);
     }
+
+    @Override
+    public boolean isShortOfSpace() {
+        return group.isShortOfSpace();
+    }
 }

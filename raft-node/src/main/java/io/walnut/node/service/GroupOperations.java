@@ -19,6 +19,7 @@ import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.topic.TopicOperations;
 import io.walnut.text.Printable;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.Command;
@@ -289,6 +290,20 @@ public final class GroupOperations {
                 status.queue());
     }
 
+    /** A Kafka group has no offset in a partition that it has not read yet, but would read it from wherever its client chooses. */
+    private List<String> scopes(ConsumerGroup group, OffsetSpec target) {
+        boolean topics = group.kind() == ConsumerGroup.Kind.KAFKA && !(target instanceof OffsetSpec.Exact);
+        return group.positions().stream()
+                .map(ConsumerGroup.Position::log)
+                .map(log -> replica.topics()
+                        .of(log)
+                        .filter(topic -> topics && topic.state().declared())
+                        .map(KnownTopic::name)
+                        .orElse(log))
+                .distinct()
+                .toList();
+    }
+
     /**
      * Moves a group that has no live members.
      *
@@ -306,10 +321,10 @@ public final class GroupOperations {
         if (only.isEmpty()) {
             if (target instanceof OffsetSpec.Exact && group.positions().size() > 1) {
                 throw ServiceException.invalid("an offset belongs to one log, but group '" + Printable.of(name)
-                        + "' reads " + group.positions().size() + "; name one of them");
+                        + "' reads " + group.positions().size() + "; name one of them, as with --log");
             }
-            for (ConsumerGroup.Position position : group.positions()) {
-                LogSeries log = lookup.resolve(call, TopicName.of(position.log()), Consistency.LOCAL);
+            for (String read : scopes(group, target)) {
+                LogSeries log = lookup.resolve(call, TopicName.of(read), Consistency.LOCAL);
                 targets.addAll(topics.offsets(call, needed, log, target, Consistency.LOCAL));
             }
         } else {

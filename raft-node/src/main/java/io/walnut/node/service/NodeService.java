@@ -5,6 +5,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.service.append.AppendMeter;
 import io.walnut.node.service.append.AppendOperations;
 import io.walnut.node.service.append.ImportOperations;
+import io.walnut.node.service.append.RestoreOperations;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.CallRunner;
@@ -17,6 +18,7 @@ import io.walnut.node.service.coordinator.CoordinatorOperations;
 import io.walnut.node.service.coordinator.ShareQueues;
 import io.walnut.node.service.cursor.CursorOperations;
 import io.walnut.node.service.cursor.LagOperations;
+import io.walnut.node.service.log.DeletedLogOperations;
 import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.log.LogOperations;
@@ -64,6 +66,8 @@ public final class NodeService implements AutoCloseable {
     private final ProducerOperations producers;
     private final TransactionOperations transactions;
     private final ImportOperations imports;
+    private final RestoreOperations restores;
+    private final DeletedLogOperations deletedLogs;
     private final AccessOperations access;
     private final TailWaiters tails;
     private final RequestMemory memory;
@@ -100,6 +104,8 @@ public final class NodeService implements AutoCloseable {
         this.topics = new TopicOperations(replica, leader, catalog, logs, lookup, calls, guard);
         this.coordinators = new CoordinatorOperations(replica, leader, config);
         this.imports = new ImportOperations(replica, leader, lookup, wait, quotas, config, metrics);
+        this.restores = new RestoreOperations(replica, leader, wait, guard, imports, config, metrics);
+        this.deletedLogs = new DeletedLogOperations(replica, leader, lookup, wait, calls, guard);
         this.cursors = new CursorOperations(
                 replica,
                 leader,
@@ -165,6 +171,14 @@ public final class NodeService implements AutoCloseable {
 
     public ImportOperations imports() {
         return imports;
+    }
+
+    public RestoreOperations restores() {
+        return restores;
+    }
+
+    public DeletedLogOperations deletedLogs() {
+        return deletedLogs;
     }
 
     public AccessOperations access() {

@@ -42,7 +42,10 @@ public final class StatusMessages {
                     .setDeadBytes(disk.sealed().deadBytes())
                     .setPaddingBytes(disk.sealed().paddingBytes())
                     .setReclaimableBytes(disk.sealed().reclaimableBytes())
-                    .setDueBytes(disk.sealed().dueBytes());
+                    .setDueBytes(disk.sealed().dueBytes())
+                    .setDeletedLogs(disk.recovery().deletedLogs())
+                    .setDeletedBytes(disk.recovery().deletedBytes())
+                    .setBackupBytes(disk.recovery().backupBytes());
             disk.largestLogs()
                     .forEach(log -> response.getDiskBuilder()
                             .addLargestLogsBuilder()

@@ -8,6 +8,7 @@ import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.machine.ArchiveIndex;
+import io.walnut.wal.logs.machine.Batches;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
@@ -122,17 +123,29 @@ public final class ArchiveAdmin implements AutoCloseable {
 
     private Stream<Place> placesIn(Pack pack, Extent extent, @Nullable List<PackSalvage.Loss> losses) {
         var whole = List.of(new PackSalvage.Loss(extent.logId(), extent.fromOffset(), extent.toOffset()));
-        return member.state().logs().describe(extent.logId()).stream()
+        return member.state().batches().keptSpan(extent.logId()).map(Batches.Span::log).stream()
                 .flatMap(log -> Objects.requireNonNullElse(losses, whole).stream()
                         .filter(loss -> loss.logId() == log.id()
                                 && loss.toOffset() > Math.max(log.startOffset(), extent.fromOffset())
                                 && loss.toOffset() <= extent.toOffset())
                         .map(loss -> new Place(
                                 pack.name(),
-                                log.name(),
+                                nameOf(log.id()),
                                 Math.max(log.startOffset(), loss.fromOffset()),
                                 loss.toOffset(),
                                 losses != null)));
+    }
+
+    private String nameOf(long logId) {
+        return member.state()
+                .logs()
+                .describe(logId)
+                .map(LogInfo::name)
+                .or(() -> member.state()
+                        .batches()
+                        .keptSpan(logId)
+                        .map(deleted -> deleted.log().name() + " (deleted)"))
+                .orElse("");
     }
 
     /** Verifies the packs with a finding, and at the leader all packs. */
@@ -176,8 +189,7 @@ public final class ArchiveAdmin implements AutoCloseable {
     }
 
     private boolean covers(List<Place> places, Pack pack, PackSalvage.Loss loss) {
-        String log =
-                member.state().logs().describe(loss.logId()).map(LogInfo::name).orElse("");
+        String log = nameOf(loss.logId());
         return places.stream()
                 .anyMatch(place -> place.pack.equals(pack.name())
                         && place.log.equals(log)

@@ -48,7 +48,7 @@ final class ExtentPager {
         }
         return extents.stream()
                 .filter(extent ->
-                        member.state().archive().extents(extent.logId()).has(extent))
+                        member.state().archive().keptExtents(extent.logId()).has(extent))
                 .toList();
     }
 }

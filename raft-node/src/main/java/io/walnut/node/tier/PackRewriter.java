@@ -122,8 +122,7 @@ final class PackRewriter {
         var salvage = new PackSalvage(store, pack);
         List<ExtentWriter> copies = new ArrayList<>();
         for (Extent extent : pager.takeOut(damaged.in(pack.id()))) {
-            Batches.Span log =
-                    member.state().batches().span(extent.logId(), 0, 0).orElse(null);
+            Batches.Span log = member.state().batches().keptSpan(extent.logId()).orElse(null);
             if (log == null || log.log().startOffset() >= extent.toOffset()) {
                 continue;
             }
@@ -233,7 +232,7 @@ final class PackRewriter {
         for (Extent extent :
                 pager.takeOut(extents.stream().filter(intact::containsKey).toList())) {
             List<ArchiveBlock> blocks = intact.remove(extent);
-            Extents log = index.extents(extent.logId());
+            Extents log = index.keptExtents(extent.logId());
             if (blocks != null && !log.isEmpty() && log.startOffset() < extent.toOffset()) {
                 copies.add(new ExtentWriter(
                                 extent.logId(), Math.max(log.startOffset(), extent.fromOffset()), config.blockBytes())

@@ -201,7 +201,7 @@ final class PackStore implements AutoCloseable {
                 found.put(
                         extent,
                         ExtentTable.blocks(
-                                extent, own, index.extents(extent.logId()).startOffset()));
+                                extent, own, index.keptExtents(extent.logId()).startOffset()));
             }
         } catch (IOException e) {
             if (!ArchiveUnavailableException.isDamage(e)) {
@@ -272,7 +272,7 @@ final class PackStore implements AutoCloseable {
     void deleteEmpty(String name) throws IOException {
         try (Closeable _ = request()) {
             LOG.debug("archive: deleting {}, because newer objects replace it", name);
-            store.delete(name);
+            store.deleteWithoutTrace(name);
         }
     }
 

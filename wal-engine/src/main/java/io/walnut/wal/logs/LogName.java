@@ -16,6 +16,9 @@ public final class LogName {
     /** The internal log that holds pages of extents. */
     public static final String ARCHIVE_PAGES = "$archive-pages";
 
+    /** Begins the names of the logs that a restore is filling. */
+    public static final String RESTORE_PREFIX = "_restore/";
+
     private LogName() {}
 
     /** Returns a description of what is wrong with the name, or empty if it is valid. */

@@ -115,6 +115,15 @@ public final class StateVersion {
     /** A topic remembers which values have been replaced by records that are gone. */
     public static final int SUPERSEDED_VALUES = 5;
 
+    /** A deletion can be undone for a while. */
+    public static final int SOFT_DELETES = 5;
+
+    /** A restore keeps append times and the whole state of its logs, and publishes them with one command. */
+    public static final int WHOLE_RESTORES = 5;
+
+    /** The state knows the last backups, and members keep the entries since. */
+    public static final int BACKUP_MARKS = 5;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0");
 

@@ -2,6 +2,7 @@ package io.walnut.cli.backup;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.grpc.MethodDescriptor;
 import io.walnut.cli.output.Terminal;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.config.ObjectStoreConfig;
@@ -9,6 +10,7 @@ import io.walnut.node.grpc.admin.BackupSource;
 import io.walnut.node.objects.DirectoryObjectStore;
 import io.walnut.node.objects.EncryptionKeys;
 import io.walnut.node.raft.RaftOptions;
+import io.walnut.protocol.admin.v1.MarkBackupRequest;
 import io.walnut.simulation.operator.RestoredRecords;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.archive.Pack;
@@ -28,6 +30,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.BiFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.NullUnmarked;
@@ -58,7 +61,8 @@ public final class BackupLocation {
         RestorePoint point;
     }
 
-    public record Created(String id, List<PackId> lost, long copiedBytes) {}
+    public record Created(
+            String id, List<PackId> lost, long copiedBytes, boolean beginsNewLine, MarkBackupRequest mark) {}
 
     /** What a command has printed. */
     public record Output(int exitCode, List<JsonNode> rows, String errors) {
@@ -69,7 +73,34 @@ public final class BackupLocation {
 
     /** Gets what {@code restore-log} would copy. */
     public interface FoundLog {
-        void accept(long id, LogStateMachine restored, RestoredRecords records);
+        void accept(long id, LogStateMachine restored, RestoredRecords records, Copy copy) throws IOException;
+    }
+
+    /** The point that {@code restore-log} has found, from which it can copy. */
+    public static final class Copy {
+        private final BackupState backup;
+
+        Copy(BackupState backup) {
+            this.backup = backup;
+        }
+
+        public long index() {
+            return backup.index();
+        }
+
+        /** Restores a log or a topic under its own name. */
+        public void into(String name, BiFunction<MethodDescriptor<?, ?>, Object, Object> server) throws IOException {
+            var cluster = new ClusterCalls() {
+                @Override
+                @SuppressWarnings("unchecked") // the server answers with the type of the method
+                public <Q, R> R call(MethodDescriptor<Q, R> method, Q request) {
+                    return (R) server.apply(method, request);
+                }
+            };
+            // With the time 0, no record has expired, and the limit on age stays.
+            long _ = new WholeRestore(backup, name, cluster, name, new PrintWriter(Writer.nullWriter()))
+                    .run(new WholeRestore.Choices(0, false, false, 0));
+        }
     }
 
     public BackupLocation(Path parent, boolean encrypted, InstantSource clock) throws IOException {
@@ -148,10 +179,13 @@ public final class BackupLocation {
 
     public Created create(BackupSource source, boolean full) throws IOException, InterruptedException {
         try (var run = new BackupRun(open(true), full)) {
+            Backup backup = run.store(source, List.of());
             return new Created(
-                    run.store(source, List.of()).id(),
+                    backup.id(),
                     run.lostPacks().stream().map(Pack::id).toList(),
-                    run.copiedBytes());
+                    run.copiedBytes(),
+                    run.beginsNewLine(backup),
+                    run.mark(Duration.ofHours(36), backup));
         }
     }
 
@@ -162,7 +196,7 @@ public final class BackupLocation {
                 .toList();
     }
 
-    /** Returns the restored index, or empty if the command refuses because an entry is missing. A time that is not null replaces the index. */
+    /** Returns the restored index, or empty if the command refuses because an entry is missing, or a new line begins. A time that is not null replaces the index. */
     public OptionalLong restore(
             long index, Instant time, RaftOptions member, ObjectStoreConfig tier, boolean allowIncomplete, Path scratch)
             throws IOException, InterruptedException {
@@ -172,8 +206,12 @@ public final class BackupLocation {
             copies.keep();
             copies.resume();
             return OptionalLong.of(restore.into(member, scratch, copies, allowIncomplete));
-        } catch (BackupEntries.MissingEntryException e) {
-            return OptionalLong.empty();
+        } catch (IOException e) {
+            if (e instanceof BackupEntries.MissingEntryException
+                    || String.valueOf(e.getMessage()).contains("is not known to continue")) {
+                return OptionalLong.empty();
+            }
+            throw e;
         }
     }
 
@@ -183,7 +221,11 @@ public final class BackupLocation {
         Restore restore = index.isEmpty() ? restoreTo() : restoreTo("--to-index", Long.toString(index.getAsLong()));
         try (BackupState restored = restore.stateWith(name, index.isEmpty(), onlyDeleted, scratch)) {
             LogInfo log = restored.state().logs().describe(name).orElseThrow();
-            found.accept(log.id(), restored.state(), RestoredRecords.read(log, offset -> read(restored, log, offset)));
+            found.accept(
+                    log.id(),
+                    restored.state(),
+                    RestoredRecords.read(log, offset -> read(restored, log, offset)),
+                    new Copy(restored));
         }
     }
 

@@ -5,6 +5,7 @@ import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.ServerMethodDefinition;
 import io.grpc.Status;
+import io.walnut.node.grpc.admin.RecoveryService;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.RequestMemory;
@@ -35,7 +36,10 @@ public final class SocketlessServer {
     public SocketlessServer(NodeService service, Function<String, String> addressOfNode) {
         this.service = service;
         var errors = new GrpcErrors(id -> Optional.of(addressOfNode.apply(id)));
-        Stream.of(new LogService(service, errors, false).bindService(), new TopicService(service, errors).bindService())
+        Stream.of(
+                        new LogService(service, errors, false).bindService(),
+                        new TopicService(service, errors).bindService(),
+                        new RecoveryService(service.restores(), errors).bindService())
                 .flatMap(definition -> definition.getMethods().stream())
                 .forEach(method -> methods.put(method.getMethodDescriptor().getFullMethodName(), method));
     }

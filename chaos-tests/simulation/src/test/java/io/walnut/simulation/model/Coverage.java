@@ -40,6 +40,8 @@ public final class Coverage {
         return Stream.of(Command.class.getPermittedSubclasses())
                 .filter(kind -> !commands.contains(kind))
                 .filter(kind -> !kind.equals(Command.Alter.class)) // only LogStore writes it
+                .filter(kind -> !kind.getSimpleName()
+                        .matches("Import.*|FinishRestore")) // RestoredCopy has a cluster of its own
                 .map(Class::getSimpleName)
                 .toList();
     }

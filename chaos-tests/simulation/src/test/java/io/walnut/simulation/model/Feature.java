@@ -26,6 +26,7 @@ public enum Feature {
     IMPORT,
     RESTORE,
     RESTORE_LOG,
+    UNDELETE,
     TAKEOVER,
     OLDER_VOLUMES,
     SEAL,

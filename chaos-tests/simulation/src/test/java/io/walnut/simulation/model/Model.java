@@ -44,6 +44,7 @@ public final class Model {
     public final ModelTopics topics = new ModelTopics(this);
     public final ModelLimits limits = new ModelLimits(this);
 
+    public final ModelDeletions deletions = new ModelDeletions(this);
     public final WrongClocks clocks = new WrongClocks();
 
     /** The last entry that has pinned a transaction, or -1. */
@@ -176,6 +177,7 @@ public final class Model {
             logs().forEach(log -> compare(log, accepted));
             queues.compare();
             topics.compare();
+            deletions.compare();
             transactions.compare();
             limits.judge(accepted, result);
             StateRules.checkInvariants("the replica", replica);
@@ -279,6 +281,17 @@ public final class Model {
                                         ? topics.deletion(logs.getFirst())
                                         : new Grounds());
                     case Command.DeclareTopic declare -> logRules.change(declare.series());
+                    case Command.SoftDelete delete ->
+                        onTopic(
+                                delete.series(),
+                                logs -> delete.series().count() > 0
+                                        ? new Grounds()
+                                        : topics.deletion(logs.getFirst())
+                                                .must(
+                                                        delete.expectedEnd() != Command.ANY_OFFSET
+                                                                && delete.expectedEnd() != logs.getFirst().end,
+                                                        Result.Reason.SERIES_CHANGED));
+                    case Command.Undelete undelete -> deletions.grounds(undelete);
                     case Command.TrimSeries trim ->
                         onTopic(
                                 trim.series(),
@@ -412,10 +425,15 @@ public final class Model {
             case Command.Append _, Command.Transaction _, Command.ResolveProducer _ -> {}
             // RemovalRules judges these.
             case Command.Expire _, Command.Retain _, Command.Compact _ -> {}
+            case Command.SoftDelete delete -> deletions.delete(partitions(delete.series()), delete);
+            case Command.Undelete undelete -> deletions.undelete(undelete);
+            case Command.Purge purge -> deletions.purge(purge);
+            case Command.Import _, Command.ImportState _, Command.ImportKeys _, Command.FinishRestore _ ->
+                throw new IllegalStateException("RestoredCopy gives these to a cluster of its own");
             // KeyMap judges what gets return.
             case Command.Supersede _ -> {}
             // These must not change any record.
-            case Command.SweepPacks _, Command.AdoptPacks _, Command.ChangePages _ -> {}
+            case Command.SweepPacks _, Command.AdoptPacks _, Command.ChangePages _, Command.MarkBackup _ -> {}
             case Command.ForgetDeletedLogs _ -> logs.values().forEach(log -> log.hidden = false);
         }
     }
@@ -479,6 +497,7 @@ public final class Model {
     private void delete(ModelLog log) {
         log.live().forEach(record -> record.remove(ModelRecord.Removal.DELETED, index));
         log.deletedIndex = index;
+        log.purgedIndex = index;
         log.hidden = log.archivedEnd > log.start && version() >= StateVersion.DELETED_LOGS;
         check(replica.logs().describe(log.name).isEmpty(), "a deleted log is gone", () -> log.name);
     }

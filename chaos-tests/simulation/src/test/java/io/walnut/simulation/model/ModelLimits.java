@@ -82,7 +82,7 @@ public final class ModelLimits {
     private void checkCount(String kind, HeapUsage.Amount found, ToLongFunction<ModelLog> count) {
         long least = model.logs().stream().mapToLong(count).sum();
         long hidden = model.allLogs().stream()
-                .filter(log -> log.hidden)
+                .filter(log -> log.hidden || log.recoverable)
                 .mapToLong(count)
                 .sum();
         check(

@@ -1,5 +1,7 @@
 package io.walnut.simulation.model;
 
+import com.google.common.collect.RangeSet;
+import com.google.common.collect.TreeRangeSet;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import java.time.Duration;
@@ -33,6 +35,20 @@ public final class ModelLog {
 
     long lagRaisedMs = Long.MIN_VALUE;
 
+    /** Whether it is deleted, but can be brought back with all its records. */
+    public boolean recoverable;
+
+    /** When it was created or last brought back. */
+    public long namedIndex;
+
+    /** The entries after which it was deleted, and that an undeletion has followed. */
+    final RangeSet<Long> absences = TreeRangeSet.create();
+
+    /** When its deletion became final. */
+    long purgedIndex = ModelRecord.NEVER;
+
+    long deletedMs;
+
     /** Whether it is deleted, but must stay in backups for {@code tier.delete-delay}. */
     public boolean hidden;
 
@@ -55,6 +71,7 @@ public final class ModelLog {
         this.name = created.name();
         this.activeMs = created.createdMs();
         this.createdIndex = model.index();
+        this.namedIndex = model.index();
         this.activeIndex = model.index();
         this.producers = new ModelProducers(model, this);
         this.coverage = coverage;
@@ -89,7 +106,11 @@ public final class ModelLog {
     }
 
     public boolean existsAt(long index) {
-        return createdIndex <= index && index < deletedIndex;
+        return createdIndex <= index && index < deletedIndex && !absences.contains(index);
+    }
+
+    public boolean isRecoverableAt(long index) {
+        return createdIndex <= index && index < purgedIndex && !existsAt(index);
     }
 
     /** Returns 0 if it is not set. */

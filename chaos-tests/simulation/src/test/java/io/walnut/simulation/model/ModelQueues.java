@@ -524,9 +524,12 @@ public final class ModelQueues {
 
     /** After each entry, every queue has exactly the jobs that have not ended, and its cursor has passed none of them. */
     void compare() {
-        queues.keySet().removeIf(key -> !model.log(key.logId).exists());
+        queues.keySet().removeIf(key -> !model.log(key.logId).exists() && !model.log(key.logId).recoverable);
         queues.forEach((key, queue) -> {
             ModelLog log = model.log(key.logId);
+            if (!log.exists()) {
+                return;
+            }
             List<ModelRecord> unfinished = unfinished(key).toList();
             QueueInfo info = info(log, key.name, model.nowMs);
             long cursor = model.replica.logs().cursors(log.name).get(key.name).offset();

@@ -57,7 +57,7 @@ public final class ModelRecord {
     }
 
     public boolean isReadableAt(long index) {
-        return visibleIndex <= index && index < removedIndex;
+        return visibleIndex <= index && index < removedIndex && log.existsAt(index);
     }
 
     public long timeMs() {

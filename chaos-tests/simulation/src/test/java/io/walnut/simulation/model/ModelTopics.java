@@ -2,6 +2,7 @@ package io.walnut.simulation.model;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import com.google.common.collect.Maps;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
@@ -177,6 +178,19 @@ public final class ModelTopics {
         }
     }
 
+    /** Like {@link #created}, but the log keeps its own settings. A partition 0 keeps its topic, unless others have come meanwhile. */
+    void undeleted(ModelLog log) {
+        List<ModelLog> all = partitionsWith(log);
+        int number = all.indexOf(log);
+        if (number == 0 && all.size() > 1) {
+            topics.remove(log);
+        }
+        for (ModelLog joined : number < 0 ? all : all.subList(number, all.size())) {
+            raise(joined, entry(all.getFirst()).epoch);
+            addCursors(entry(all.getFirst()), joined);
+        }
+    }
+
     void grown(List<ModelLog> before, ModelLog added) {
         if (areStored()) {
             added.writerEpoch = lowestEpoch(before);
@@ -317,7 +331,7 @@ public final class ModelTopics {
     }
 
     void compare() {
-        topics.keySet().removeIf(first -> !first.exists());
+        topics.keySet().removeIf(first -> !first.exists() && !first.recoverable);
         for (ModelLog log : model.logs()) {
             check(
                     model.replica.logs().writerEpoch(log.id) == log.writerEpoch,
@@ -339,7 +353,7 @@ public final class ModelTopics {
                         () -> log.name + " has " + found + ", expected " + log.settings + " and " + log.cursors);
             }
         }
-        topics.forEach((first, topic) -> {
+        Maps.filterKeys(topics, ModelLog::exists).forEach((first, topic) -> {
             TopicState found = model.replica
                     .topics()
                     .find(parent(first.name))

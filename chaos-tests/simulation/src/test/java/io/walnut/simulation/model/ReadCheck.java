@@ -79,7 +79,7 @@ public record ReadCheck(Model model, long entitled) {
     public void failure(String name, long offset, ServiceException failure) {
         boolean explained = switch (failure.code()) {
             case LOG_NOT_FOUND ->
-                model.find(name).filter(log -> log.createdIndex <= entitled).isEmpty();
+                model.find(name).filter(log -> log.namedIndex <= entitled).isEmpty();
             case OFFSET_TRIMMED -> everHeld(name, (log, _) -> log.start > offset);
             case OFFSET_BEYOND_END ->
                 everHeld(

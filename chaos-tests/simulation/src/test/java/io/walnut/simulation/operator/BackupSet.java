@@ -6,9 +6,11 @@ import com.google.common.collect.Sets;
 import io.walnut.cli.backup.BackupLocation;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.node.simulation.BrokenRule;
+import io.walnut.protocol.admin.v1.MarkBackupRequest;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
@@ -41,6 +43,12 @@ final class BackupSet {
     /** By their last entries. */
     final NavigableMap<Long, Made> made = new TreeMap<>();
 
+    /** Those whose marks the cluster has acknowledged. */
+    final Set<Made> marked = new HashSet<>();
+
+    /** While this is set, a backup may take an older one for its predecessor. */
+    boolean damagedDescription;
+
     private final Scene scene;
     private final PackLedger ledger;
 
@@ -52,6 +60,7 @@ final class BackupSet {
      * @param packs those that it has
      * @param lost the packs that it needs, but lacks
      * @param objects the names of its description, its blocks and its packs in the location
+     * @param continues false if it begins a new line
      */
     record Made(
             String id,
@@ -61,7 +70,9 @@ final class BackupSet {
             List<ModelLog> hidden,
             Set<PackId> packs,
             Set<PackId> lost,
-            SequencedSet<String> objects) {
+            SequencedSet<String> objects,
+            boolean continues,
+            MarkBackupRequest mark) {
         boolean isComplete() {
             return lost.isEmpty();
         }
@@ -118,10 +129,39 @@ final class BackupSet {
                     "an encrypted backup has no plaintext",
                     created::id);
         }
-        var backup =
-                new Made(created.id(), snapshot.index(), snapshot.completeMs(), gaps, hidden, packs, lost, objects);
+        var backup = new Made(
+                created.id(),
+                snapshot.index(),
+                snapshot.completeMs(),
+                gaps,
+                hidden,
+                packs,
+                lost,
+                objects,
+                !created.beginsNewLine(),
+                created.mark());
+        Made before = made.isEmpty() ? null : made.lastEntry().getValue();
+        check(
+                backup.continues || !marked.contains(before) || damagedDescription,
+                "a backup continues one that the cluster has marked",
+                backup::id);
         made.put(backup.index, backup);
+        if (scene.model.version() >= StateVersion.BACKUP_MARKS && !damagedDescription) {
+            checkPoints(backup, before == null ? -1 : before.index);
+        }
         return backup;
+    }
+
+    private void checkPoints(Made backup, long base) throws IOException {
+        long reached = Math.min(backup.index, Objects.requireNonNullElse(backup.gaps.higher(base), Long.MAX_VALUE) - 1);
+        String points = !backup.continues || reached == base
+                ? Long.toString(backup.index)
+                : base + 1 + "-" + reached + (reached < backup.index ? "," + backup.index : "");
+        String printed = location.run("ls").column("points").getLast();
+        check(
+                printed.equals(points),
+                "ls prints the points that can be reached",
+                () -> printed + ", expected " + points);
     }
 
     private List<PackUsage> packsOfCluster() {

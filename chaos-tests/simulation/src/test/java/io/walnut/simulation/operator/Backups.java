@@ -13,6 +13,7 @@ import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -116,8 +117,22 @@ public final class Backups implements Activity {
             if (mishap == 1) {
                 backups.createAgain(snapshot);
             }
+            if (random.nextInt(4) > 0 && scene.model.version() >= StateVersion.BACKUP_MARKS) {
+                mark(random, made);
+            }
             return Optional.of(made);
         }
+    }
+
+    private void mark(RandomGenerator random, Made backup) {
+        var mark = backup.mark();
+        operator.start(random, _ -> {
+            operator.call((node, call) -> {
+                node.service().restores().markBackup(call, 1, mark.getIndex(), mark.getFingerprint(), mark.getKeepMs());
+                return null;
+            });
+            backups.marked.add(backup);
+        });
     }
 
     private List<ModelLog> hiddenLogs(SimulatedNode node) {
@@ -125,9 +140,10 @@ public final class Backups implements Activity {
                 + scene.model.clocks.totalSlack()
                 - node.config.tier().deleteDelay().toMillis();
         return scene.model.allLogs().stream()
-                .filter(log -> log.hidden
-                        && log.deletedIndex > firstIndex
-                        && scene.group.entry(log.deletedIndex).timeMs() > keptSinceMs)
+                .filter(log -> log.recoverable
+                        || (log.hidden
+                                && log.deletedIndex > firstIndex
+                                && scene.group.entry(log.deletedIndex).timeMs() > keptSinceMs))
                 .toList();
     }
 

@@ -49,6 +49,7 @@ final class DamagedBackup implements Closeable {
         // A backup without its description is not damaged, but gone.
         this.damage = Scene.pick(random, isDescription() ? Damage.ALTERING : List.of(Damage.values()));
         this.file = backups.location.path(object);
+        backups.damagedDescription = isDescription();
         this.original = ByteString.copyFrom(Files.readAllBytes(file));
         scene.scheduler.say("The location " + damage.verb + " an object in " + object.replaceFirst("/.*", "/")
                 + " of the backup at index " + backup.index() + ".");
@@ -153,5 +154,6 @@ final class DamagedBackup implements Closeable {
     @Override
     public void close() throws IOException {
         Files.write(file, original.toByteArray());
+        backups.damagedDescription = false;
     }
 }

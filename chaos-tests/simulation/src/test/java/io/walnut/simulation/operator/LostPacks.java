@@ -12,6 +12,7 @@ import io.walnut.node.tier.ArchiveAdmin;
 import io.walnut.simulation.cluster.Damage;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.cluster.SimulatedStore;
+import io.walnut.simulation.model.ModelDeletions;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.WrittenRecord;
@@ -158,6 +159,7 @@ public final class LostPacks implements Activity {
             run(leader, ArchiveAdmin::scrub);
         }
         await(() -> !leader.alarms.damaged(), "the alarm ends when the packs are readable or no longer needed");
+        purgeHiddenLosses(random, places);
         readAll(random, leader, lost);
         if (!lost.isEmpty()) {
             if (random.nextBoolean()) {
@@ -165,6 +167,28 @@ public final class LostPacks implements Activity {
             }
             trimPast(random, lost);
         }
+    }
+
+    /** A deleted log cannot be trimmed past its lost records, and the other activities do not expect any when it comes back. */
+    private void purgeHiddenLosses(RandomGenerator random, List<ArchiveAdmin.Place> places) {
+        operator.start(random, _ -> {
+            for (ModelDeletions.Deleted deleted : scene.model.deletions.all()) {
+                if (places.stream()
+                        .anyMatch(place -> deleted.logs().stream()
+                                .anyMatch(log -> place.log().equals(log.name + " (deleted)")))) {
+                    ModelLog first = deleted.logs().getFirst();
+                    operator.say("purges " + deleted.name());
+                    scene.model.deletions.purgedByHand.add(first);
+                    operator.call(
+                            scene.reasons().may(ServiceException.Code.LOG_NOT_FOUND, () -> !first.recoverable),
+                            (node, call) -> {
+                                node.service().deletedLogs().purge(call, deleted.name(), first.id);
+                                return null;
+                            });
+                }
+            }
+        });
+        scene.awaitClients();
     }
 
     /** Without this, the leader cannot tell a loss from a wrong mount. */

@@ -135,7 +135,8 @@ final class PackDeadlines {
         for (Extent extent : pack.extents()) {
             ModelLog log = scene.model.log(extent.logId());
             long offsets = extent.toOffset() - extent.fromOffset();
-            long gone = log.exists() ? Math.clamp(log.start - extent.fromOffset(), 0, offsets) : offsets;
+            long gone =
+                    log.exists() || log.recoverable ? Math.clamp(log.start - extent.fromOffset(), 0, offsets) : offsets;
             removed += (double) gone / offsets * extent.length();
             all += extent.length();
         }

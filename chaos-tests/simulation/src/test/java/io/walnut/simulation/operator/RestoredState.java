@@ -22,7 +22,7 @@ import java.util.TreeMap;
 final class RestoredState {
     private final Scene scene;
     private final long index;
-    private final LogStateMachine expected = new LogStateMachine();
+    final LogStateMachine expected = new LogStateMachine();
     private final Set<Long> transactionalProducers = new HashSet<>();
 
     RestoredState(Scene scene, long index) {
@@ -59,6 +59,12 @@ final class RestoredState {
                 restored.access().startingWith("").equals(scene.model.accessAt(index)),
                 rule,
                 () -> "the users and ACLs differ");
+        Map<String, String> found = StateFields.ofCluster(restored);
+        Map<String, String> wanted = StateFields.ofCluster(expected);
+        check(
+                found.equals(wanted),
+                rule,
+                () -> "the state and the model at index " + index + " are " + Maps.difference(found, wanted));
         for (ModelLog log : scene.model.allLogs()) {
             if (log.existsAt(index)) {
                 compareLog(rule, log, restored);
@@ -69,6 +75,9 @@ final class RestoredState {
 
     /** Compares what {@code restore-log} keeps, too. */
     void compareLog(String rule, ModelLog log, LogStateMachine restored) {
+        if (!log.existsAt(index) && expected.logs().describe(log.id).isEmpty()) {
+            expected.deletedLogs().reveal(log.name);
+        }
         check(
                 restored.transactions().openIn(log.id).isEmpty(),
                 "a restore aborts the open transactions",

@@ -7,10 +7,10 @@ import io.walnut.node.config.ObjectStoreConfig;
 import io.walnut.node.objects.DirectoryObjectStore;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.simulation.model.Feature;
-import io.walnut.simulation.model.KnownFault;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.operator.BackupSet.Made;
 import io.walnut.simulation.workload.Scene;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -19,7 +19,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.random.RandomGenerator;
 
 /** The rules for {@code restore} and {@code restore-log}. See docs/operate/backup.md. */
@@ -108,6 +107,10 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
         }
         long index = restored.getAsLong();
         check(
+                time != null || backups.made.containsKey(wanted) || !mayRefuse(wanted),
+                "a restore never crosses a missing entry, or from one line of backups to another",
+                () -> "it reaches index " + wanted);
+        check(
                 time == null
                         ? index == wanted
                         : scene.model.allLogs().stream()
@@ -128,14 +131,10 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
         return Optional.of(new Restored(successor, tier, folder(member))).filter(_ -> whole);
     }
 
-    /** The manual lets a restore fail only if records were removed or archived before the later backup. */
+    /** The simulated members always act as if they were short of space, so they keep no entries for the next backup. */
     private boolean mayRefuse(long index) {
-        Set<Long> missing = backups.missingEntries(index);
-        return KnownFault.QUEUE_TRAFFIC_DEFEATS_RESTORE_LOG.isFixed()
-                ? scene.model.allLogs().stream()
-                        .flatMap(log -> log.records.values().stream())
-                        .anyMatch(record -> missing.contains(record.appendedIndex))
-                : !missing.isEmpty();
+        return !backups.missingEntries(index).isEmpty()
+                || !backups.made.ceilingEntry(index).getValue().continues();
     }
 
     private RaftOptions newMember() throws IOException {
@@ -193,11 +192,27 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
     void readLog(String name, OptionalLong point, boolean onlyDeleted, RestoredRecords.Losses losses)
             throws IOException, InterruptedException {
         String rule = "restore-log returns the whole log";
-        backups.location.readLog(name, point, onlyDeleted, scene.group.newDirectory(), (id, state, records) -> {
+        backups.location.readLog(name, point, onlyDeleted, scene.group.newDirectory(), (id, state, records, copy) -> {
             ModelLog log = scene.model.log(id);
-            long index = Math.min(point.orElse(backups.made.lastKey()), log.deletedIndex - 1);
+            long found = copy.index();
+            long index = log.existsAt(found) || log.isRecoverableAt(found) ? found : log.deletedIndex - 1;
+            check(
+                    point.isPresent()
+                            || onlyDeleted
+                            || found == backups.made.lastKey()
+                            || log.deletedIndex - 1 <= found
+                            || log.namedIndex > backups.made.lastKey()
+                            || mayRefuse(log.namedIndex)
+                            || backups.made.keySet().stream()
+                                    .noneMatch(later -> later > found && later >= log.deletedIndex),
+                    "restore-log takes the last state",
+                    () -> log.name + " at index " + found);
             records.compare(rule, log, index, losses);
-            new RestoredState(scene, index).compareLog(rule, log, state);
+            var expected = new RestoredState(scene, index);
+            expected.compareLog(rule, log, state);
+            if (records.unreadable().isEmpty() && scene.model.version() >= StateVersion.WHOLE_RESTORES) {
+                new RestoredCopy(scene, expected, index, losses).restoreAndCompare(log, copy);
+            }
             log.mark(Feature.RESTORE_LOG);
         });
     }
@@ -215,7 +230,9 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
         }
         ModelLog log = logs.getFirst();
         return log.existsAt(last)
-                || (backups.made.keySet().stream().anyMatch(log::existsAt) && !mayRefuse(log.deletedIndex));
+                || (log.namedIndex == log.createdIndex
+                        && backups.made.keySet().stream().anyMatch(log::existsAt)
+                        && !mayRefuse(log.deletedIndex));
     }
 
     private void say(String predicate) {

@@ -9,6 +9,7 @@ import io.walnut.node.service.append.NewBatch;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.state.LogLeader;
+import io.walnut.simulation.model.ModelDeletions;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.WrittenRecord;
@@ -32,6 +33,7 @@ import jdk.jfr.Event;
 /** Creates, changes and deletes logs, and upgrades the cluster. Many of its calls are pointless or refused. */
 public final class Administration implements Activity {
     private final Scene scene;
+
     final SimulatedClient admin;
 
     public Administration(Scene scene) {
@@ -40,6 +42,7 @@ public final class Administration implements Activity {
 
     Administration(Scene scene, String name) {
         this.scene = scene;
+        scene.model.deletions.mayPurge = this::mayPurge;
         this.admin = new SimulatedClient(scene, name);
     }
 
@@ -52,6 +55,7 @@ public final class Administration implements Activity {
                 admin.event(3, this::compact),
                 admin.event(1, random -> replace(random, Scene.anyLog(random))),
                 admin.event(1, random -> sealOrFence(random, Scene.anyLog(random))),
+                admin.event(2, this::undelete),
                 admin.event(1, this::changeTopic),
                 admin.event(2, this::moveCursor),
                 admin.event(1, this::importRecords),
@@ -210,7 +214,47 @@ public final class Administration implements Activity {
             }
             return null;
         });
+        if (random.nextInt(3) == 0) {
+            undelete(random);
+        }
         create(random, log.name());
+    }
+
+    private boolean mayPurge(long ageMs) {
+        Duration eraseWithin = scene.group.nodes.getFirst().config.eraseWithin();
+        long keepMs = Math.min(
+                Duration.ofDays(1).toMillis(), eraseWithin.isZero() ? Long.MAX_VALUE : eraseWithin.toMillis() / 4);
+        return ageMs >= keepMs
+                || SmallHeap.mayRefuse(scene)
+                || scene.troubles.explain(Code.STORAGE_FULL, Long.MIN_VALUE + 1);
+    }
+
+    /** Sometimes purges instead. The other activities own their logs, and count on their deletions. */
+    private void undelete(RandomGenerator random) throws Exception {
+        List<ModelDeletions.Deleted> all = scene.model.deletions.all().stream()
+                .filter(deleted -> Scene.LOGS.contains(deleted.logs().getFirst().name))
+                .toList();
+        if (all.isEmpty()) {
+            return;
+        }
+        ModelDeletions.Deleted deleted = random.nextBoolean() ? all.getLast() : Scene.pick(random, all);
+        ModelLog first = deleted.logs().getFirst();
+        boolean purges = random.nextInt(6) == 0;
+        admin.say((purges ? "purges " : "brings back ") + deleted.name() + " with the id " + first.id);
+        if (purges) {
+            scene.model.deletions.purgedByHand.add(first);
+        }
+        Reasons reasons = scene.reasons()
+                .may(Code.LOG_NOT_FOUND, () -> !first.recoverable)
+                .may(Code.REFUSED, () -> first.name.contains("/"));
+        admin.call(reasons, (node, call) -> {
+            if (purges) {
+                node.service().deletedLogs().purge(call, deleted.name(), first.id);
+            } else {
+                node.service().deletedLogs().undelete(call, deleted.name(), first.id, deleted.name());
+            }
+            return null;
+        });
     }
 
     private void sealOrFence(RandomGenerator random, String name) throws Exception {

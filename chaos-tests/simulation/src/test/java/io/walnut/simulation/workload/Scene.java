@@ -19,6 +19,7 @@ import java.util.random.RandomGenerator;
 /** What the activities on one cluster share. All of them use the same few logs, so that their features meet. */
 public final class Scene {
     public static final String TOPIC = "t";
+
     public static final List<String> LOGS = List.of("a", "b", "t/0", "t/1");
     private static final List<Duration> DURATIONS = List.of(
             Duration.ofSeconds(2),

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.google.common.hash.Hashing;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.wal.UnsupportedVersionException;
@@ -22,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Describes one backup. Stored as the line {@code walnut-backup VERSION SHA256} and the JSON that the hash covers.
  *
- * <p>{@code VERSION} is 3 if the backup has {@link PackObjects}, 2 if it has index files or other packs,
+ * <p>{@code VERSION} is 4 if the backup has a {@link Replay}, 3 if it has {@link PackObjects}, 2 if it has index files or other packs,
  * and 1 otherwise. A program refuses a version that it does not know. The
  * fields of the JSON are the components of this record. The copies of index files are not backed up; a restored node writes them again.
  *
@@ -30,6 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param completeMs it has all that was acknowledged before this time
  * @param files the image, the segments in order, and the index files
  * @param packs the packs that are stored in blocks, oldest first
+ * @param replay null before version 5 of the state, when older releases must be able to read the backup
  */
 record Backup(
         String id,
@@ -42,8 +44,9 @@ record Backup(
         @JsonInclude(JsonInclude.Include.NON_EMPTY) @JsonSetter(nulls = Nulls.AS_EMPTY)
         List<StoredPack> packs,
 
-        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable WholePacks wholePacks) {
-    private static final int VERSION = 3;
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable WholePacks wholePacks,
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Replay replay) {
+    private static final int VERSION = 4;
     private static final int MAX_JSON_BYTES = ObjectStore.MAX_BYTES - (2 << 20); // leaves room for encryption
     private static final Pattern FORM = Pattern.compile("(?s)walnut-backup ([1-9]\\d{0,8}) (\\S*)\n(.*)");
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -66,6 +69,26 @@ record Backup(
      * @param absent the file names of the packs that the cluster had lost or deleted
      */
     record WholePacks(long bytes, List<String> absent) {}
+
+    /**
+     * The points before the backup that its entries lead to.
+     *
+     * @param line the id of the first backup of an unbroken history. It is the backup's own if it does not provably continue the one before
+     * @param fromIndex the last entry of the backup before, or -1
+     * @param toIndex the backup has all entries after {@code fromIndex} up to this one
+     * @param toMs the time up to which those entries reach, or 0
+     */
+    record Replay(String line, long fromIndex, long toIndex, long toMs) {
+        Replay {
+            if (BackupId.parse(line).isEmpty()) {
+                throw new IllegalArgumentException("a line of backups does not begin with a backup");
+            }
+        }
+
+        boolean continues(BackupId earlier) {
+            return BackupId.parse(line).orElseThrow().compareTo(earlier) <= 0;
+        }
+    }
 
     /** One pack. All its blocks but the last one are full. */
     record StoredPack(long term, long number, int bytes, int crc32c, List<String> blocks) {
@@ -98,6 +121,15 @@ record Backup(
     /** Returns whether a later backup with this history can be of the same cluster. */
     boolean precedes(String laterHistory) {
         return history.isEmpty() || history.equals(laterHistory);
+    }
+
+    /** Identifies this backup in a {@code BackupMark}. */
+    long fingerprint() {
+        return Hashing.sha256().hashString(id + files.getFirst().blocks, UTF_8).asLong() | 1;
+    }
+
+    Backup with(Replay points) {
+        return new Backup(id, cluster, history, node, completeMs, files, packs, wholePacks, points);
     }
 
     List<Stored> segments() {
@@ -133,8 +165,9 @@ record Backup(
                     + MAX_JSON_BYTES + " can be read; the cluster is too large for 'walnut backup'");
         }
         // Older programs can read version 1.
-        int version =
-                wholePacks != null ? VERSION : packs.isEmpty() && files.stream().noneMatch(Backup::isIndexFile) ? 1 : 2;
+        int version = replay != null
+                ? VERSION
+                : wholePacks != null ? 3 : packs.isEmpty() && files.stream().noneMatch(Backup::isIndexFile) ? 1 : 2;
         return ("walnut-backup " + version + " " + Archive.hash(json.getBytes(UTF_8)) + "\n" + json).getBytes(UTF_8);
     }
 

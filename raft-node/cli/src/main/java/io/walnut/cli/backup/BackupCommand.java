@@ -2,15 +2,20 @@ package io.walnut.cli.backup;
 
 import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.options.OutputOption;
+import io.walnut.cli.options.UnitOptions;
 import io.walnut.cli.options.UsageErrors;
 import io.walnut.cli.output.ExitCode;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
 import io.walnut.node.grpc.admin.RemoteSnapshot;
 import io.walnut.node.objects.DirectoryObjectStore;
 import io.walnut.node.objects.ObjectLock;
+import io.walnut.protocol.admin.v1.MarkBackupRequest;
+import io.walnut.protocol.admin.v1.RecoveryServiceGrpc;
 import io.walnut.text.Printable;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackIds;
 import java.io.IOException;
@@ -20,6 +25,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -141,6 +147,15 @@ public final class BackupCommand implements Runnable {
                 description = "Lock in compliance mode, which no user can undo (default: governance mode).")
         boolean compliance;
 
+        @Option(
+                names = "--keep-entries",
+                paramLabel = "TIME",
+                defaultValue = "36h",
+                converter = UnitOptions.TimeOrZero.class,
+                description =
+                        "Make the cluster keep for this long what a restore to a point before the next backup needs; 0s for nothing (default: 36h).")
+        Duration keepEntries = Duration.ZERO;
+
         @Override
         Archive open() throws IOException {
             if (compliance && lockFor == null) {
@@ -159,6 +174,7 @@ public final class BackupCommand implements Runnable {
                 List<String> nodes = sources.list(walnut, client.endpoints, "").stream()
                         .map(SnapshotSources.Source::address)
                         .toList();
+                boolean marks = !allowStale && mark(walnut, run.mark(keepEntries));
                 Backup backup = sources.withSnapshot(walnut, client.endpoints, run.lastNode(), allowStale, snapshot -> {
                     if (snapshot.nodeEncryptsArchive() && options.keyFile == null) {
                         spec.commandLine()
@@ -168,6 +184,15 @@ public final class BackupCommand implements Runnable {
                     }
                     return run.store(snapshot, nodes);
                 });
+                if (marks) {
+                    boolean _ = mark(walnut, run.mark(keepEntries, backup));
+                }
+                if (run.beginsNewLine(backup)) {
+                    spec.commandLine()
+                            .getErr()
+                            .println(
+                                    "walnut: warning: this backup is not known to continue the one before, as when a cluster has been put back to older volumes; points between the two cannot be restored");
+                }
                 if (lockFor != null) {
                     run.lock(
                             backup,
@@ -176,7 +201,7 @@ public final class BackupCommand implements Runnable {
                                     compliance));
                 }
                 Map<String, @Nullable Object> row =
-                        row(BackupId.parse(backup.id()).orElseThrow(), backup);
+                        row(BackupId.parse(backup.id()).orElseThrow(), backup, true);
                 row.put("copied_bytes", run.copiedBytes());
                 client.output().print(terminal, row);
                 List<Pack> lost = run.lostPacks();
@@ -193,9 +218,32 @@ public final class BackupCommand implements Runnable {
                 return ExitCode.DAMAGED;
             }
         }
+
+        /** Returns whether the cluster has taken the mark. A backup without one is still whole. */
+        private boolean mark(Walnut walnut, MarkBackupRequest mark) {
+            try {
+                if (walnut.status().stateVersion() < StateVersion.BACKUP_MARKS) {
+                    return false;
+                }
+                var _ = walnut.admin().call(RecoveryServiceGrpc.getMarkBackupMethod(), mark);
+                return true;
+            } catch (WalnutException.PermissionDenied e) {
+                throw e;
+            } catch (WalnutException e) {
+                spec.commandLine()
+                        .getErr()
+                        .println(Printable.of(
+                                "walnut: warning: the cluster may not keep the entries for points after this backup: "
+                                        + e.getMessage()));
+                return false;
+            }
+        }
     }
 
-    @Command(name = "ls", mixinStandardHelpOptions = true, description = "List the backups, oldest first.")
+    @Command(
+            name = "ls",
+            mixinStandardHelpOptions = true,
+            description = "List the backups, oldest first, and the points that each one reaches.")
     static final class Ls extends OnArchive {
         @Mixin
         OutputOption form;
@@ -205,15 +253,23 @@ public final class BackupCommand implements Runnable {
             archive.location().requireExists();
             List<Map<String, @Nullable Object>> rows = new ArrayList<>();
             int code = ExitCode.OK;
+            Set<Long> bases = new HashSet<>(Set.of(-1L));
             for (BackupId id : archive.ids()) {
                 try {
-                    rows.add(row(id, archive.read(id)));
+                    Backup backup = archive.read(id);
+                    Backup.Replay replay = backup.replay();
+                    rows.add(row(id, backup, replay != null && bases.contains(replay.fromIndex())));
+                    bases.add(id.index());
                 } catch (DamagedBackupException e) {
                     spec.commandLine().getErr().println(Printable.of("walnut: " + e.getMessage()));
                     code = ExitCode.DAMAGED;
                 }
             }
-            form.output().print(terminal, List.of("id", "time", "index", "cluster", "node", "bytes"), rows);
+            form.output()
+                    .print(
+                            terminal,
+                            List.of("id", "time", "index", "cluster", "node", "bytes", "points", "replays_to"),
+                            rows);
             return code;
         }
     }
@@ -296,7 +352,8 @@ public final class BackupCommand implements Runnable {
         }
     }
 
-    private static Map<String, @Nullable Object> row(BackupId id, Backup backup) {
+    /** @param hasBase whether the backup from which a replay would begin still exists */
+    private static Map<String, @Nullable Object> row(BackupId id, Backup backup, boolean hasBase) {
         Map<String, @Nullable Object> row = new LinkedHashMap<>();
         row.put("id", backup.id());
         row.put("time", id.time().toString());
@@ -304,6 +361,22 @@ public final class BackupCommand implements Runnable {
         row.put("cluster", backup.cluster());
         row.put("node", backup.node());
         row.put("bytes", backup.bytes());
+        Backup.Replay replay = backup.replay();
+        Backup.Replay usable = replay != null && hasBase && replay.toIndex() > replay.fromIndex() ? replay : null;
+        String range = usable == null ? "" : usable.fromIndex() + 1 + "-" + usable.toIndex();
+        row.put(
+                "points",
+                replay == null
+                        ? null
+                        : usable == null
+                                ? Long.toString(id.index())
+                                : usable.toIndex() < id.index() ? range + "," + id.index() : range);
+        row.put(
+                "replays_to",
+                usable == null || usable.toMs() == 0
+                        ? null
+                        : Instant.ofEpochMilli(usable.toMs()).toString());
+        row.put("line", replay == null ? null : replay.line());
         return row;
     }
 }

@@ -73,6 +73,31 @@ final class BackupEntries implements AutoCloseable {
         return entry;
     }
 
+    /**
+     * The entries of a segment that can be replayed.
+     *
+     * @param endLsn the first one that cannot, or the end of the segment
+     * @param lastMs the latest time of those before it, or 0
+     */
+    record Whole(long endLsn, long lastMs) {}
+
+    /** Looks at the entries of a verified segment in a range. */
+    Whole wholeEntries(Path segment, long fromLsn, long toLsn) throws IOException {
+        entries.adoptVerified(List.of(segment), toLsn);
+        loadedBackup = "";
+        long end = fromLsn;
+        while (end < toLsn
+                && entry(end).filter(found -> !EntryTag.isReduced(found.tag())).isPresent()) {
+            end++;
+        }
+        long lastMs = 0;
+        for (long lsn = end - 1; lsn >= fromLsn && lastMs == 0; lsn--) {
+            Optional<ByteBuffer> command = EntryBytes.command(entries.read(lsn).payload());
+            lastMs = command.isPresent() ? timeMs(command.get()) : 0;
+        }
+        return new Whole(end, lastMs);
+    }
+
     /** Where segments overlap, the later one counts. */
     private void load(Backup backup, long lsn) throws IOException, InterruptedException {
         long end = Long.MAX_VALUE;
@@ -120,5 +145,27 @@ final class BackupEntries implements AutoCloseable {
     @Override
     public void close() throws IOException {
         entries.close();
+    }
+
+    /** Returns the time that the leader gave the command, or 0. */
+    static long timeMs(ByteBuffer command) throws IOException {
+        return switch (decode(command)) {
+            case Command.Append append -> append.timestampMs();
+            case Command.Transaction transaction -> transaction.timestampMs();
+            case Command.Create create -> create.timestampMs();
+            case Command.Configure configure -> configure.timestampMs();
+            case Command.CreateSeries create -> create.timestampMs();
+            case Command.GrowSeries grow -> grow.timestampMs();
+            case Command.ConfigureTopicQueue queue -> queue.timestampMs();
+            case Command.MoveTopicCursor move -> move.timestampMs();
+            case Command.EndTransaction end -> end.timestampMs();
+            case Command.Lease lease -> lease.timestampMs();
+            case Command.UseQueues use -> use.timestampMs();
+            case Command.Expire expire -> expire.timestampMs();
+            case Command.Retain retain -> retain.timestampMs();
+            case Command.SoftDelete delete -> delete.timestampMs();
+            case Command.Import imported -> imported.timestampMs();
+            default -> 0;
+        };
     }
 }

@@ -19,25 +19,34 @@ final class BackupOverlap {
 
     private BackupOverlap() {}
 
-    /** Returns an entry in which the backups differ. Empty if they agree, or if they have no entry in common that could tell. */
-    static OptionalLong differingEntry(Archive archive, BackupId earlier, Backup later)
+    /**
+     * The result of a comparison.
+     *
+     * @param proven whether both have the same entries from the last one with a time on. Two histories do not repeat that entry
+     */
+    record Comparison(OptionalLong differingEntry, boolean proven) {}
+
+    static Comparison compare(Archive archive, BackupId earlier, Backup later)
             throws IOException, InterruptedException {
         Backup first = archive.read(earlier);
         Path scratch = Files.createTempDirectory("walnut-restore-");
         try (var own = new BackupEntries(archive, scratch.resolve("earlier"));
                 var other = new BackupEntries(archive, scratch.resolve("later"))) {
+            boolean proven = earlier.index() < ENTRIES;
             for (long lsn = Math.max(0, earlier.index() + 1 - ENTRIES); lsn <= earlier.index(); lsn++) {
                 try {
-                    if (!command(other, later, lsn).equals(command(own, first, lsn))) {
-                        return OptionalLong.of(lsn);
+                    Optional<ByteBuffer> command = command(other, later, lsn);
+                    if (!command.equals(command(own, first, lsn))) {
+                        return new Comparison(OptionalLong.of(lsn), false);
                     }
+                    proven |= command.isPresent() && BackupEntries.timeMs(command.get()) > 0;
                 } catch (BackupEntries.MissingEntryException e) {
-                    // A node has trimmed or reduced it.
+                    proven = false; // a node has trimmed or reduced it
                 }
             }
-            return OptionalLong.empty();
+            return new Comparison(OptionalLong.empty(), proven);
         } catch (DamagedBackupException e) {
-            return OptionalLong.empty(); // the restore fails later if it needs that segment
+            return new Comparison(OptionalLong.empty(), false); // a restore fails later if it needs that segment
         } finally {
             DurableFiles.deleteTree(scratch);
         }

@@ -1,5 +1,6 @@
 package io.walnut.cli.backup;
 
+import com.google.common.hash.Hashing;
 import io.walnut.node.grpc.admin.BackupSource;
 import io.walnut.node.grpc.admin.RemoteSnapshot;
 import io.walnut.node.objects.ObjectLock;
@@ -8,6 +9,7 @@ import io.walnut.node.raft.snapshot.Parallel;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.protocol.admin.v1.MarkBackupRequest;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.logs.StateVersion;
@@ -18,8 +20,10 @@ import io.walnut.wal.logs.archive.PackUsage;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -107,6 +111,30 @@ final class BackupRun implements AutoCloseable {
         return List.copyOf(lostPacks);
     }
 
+    /** Returns the mark that says that a backup begins. */
+    MarkBackupRequest mark(Duration keepEntries) {
+        return MarkBackupRequest.newBuilder()
+                .setLocation(Hashing.sha256()
+                        .hashString(archive.location().toString(), StandardCharsets.UTF_8)
+                        .asLong())
+                .setKeepMs(keepEntries.toMillis())
+                .build();
+    }
+
+    /** Returns the mark of a stored backup. */
+    MarkBackupRequest mark(Duration keepEntries, Backup backup) {
+        return mark(keepEntries).toBuilder()
+                .setIndex(BackupId.parse(backup.id()).orElseThrow().index())
+                .setFingerprint(backup.fingerprint())
+                .build();
+    }
+
+    /** Returns whether a stored backup does not continue the earlier ones. */
+    boolean beginsNewLine(Backup backup) {
+        Backup.Replay replay = backup.replay();
+        return last != null && replay != null && replay.line().equals(backup.id());
+    }
+
     long copiedBytes() {
         return copiedBytes.get();
     }
@@ -122,14 +150,17 @@ final class BackupRun implements AutoCloseable {
         List<SnapshotFile> files = snapshot.files();
         Path scratch = Files.createTempDirectory("walnut-backup-");
         try {
-            List<Backup.Stored> stored = new ArrayList<>(List.of(store(snapshot, 0, files.getFirst(), scratch)));
+            List<Backup.Stored> stored = new ArrayList<>(List.of(store(snapshot, 0, files.getFirst(), scratch, null)));
             Path imageFile = archive.fetch(stored, scratch).getFirst();
             SnapshotImage image = SnapshotImage.readHeader(imageFile);
             String history = HistoryId.in(image.configuration());
             requireSameHistory(snapshot, history);
+            ReplayPoints points = SnapshotImage.stateVersion(imageFile) >= StateVersion.BACKUP_MARKS
+                    ? new ReplayPoints(archive, last, snapshot.index(), scratch)
+                    : null;
             stored.addAll(Parallel.map(
                     IntStream.range(1, files.size()).boxed().toList(),
-                    number -> store(snapshot, number, files.get(number), scratch)));
+                    number -> store(snapshot, number, files.get(number), scratch, points)));
             Set<String> needed = Set.copyOf(image.segments());
             image.requireCoveredBy(stored.stream()
                     .filter(one -> needed.contains(one.file().name()))
@@ -155,7 +186,11 @@ final class BackupRun implements AutoCloseable {
                     snapshot.completeMs(),
                     stored,
                     List.copyOf(packs.inBlocks.values()),
-                    packs.whole());
+                    packs.whole(),
+                    null);
+            if (points != null) {
+                backup = backup.with(points.of(backup, SnapshotImage.backupMarks(imageFile)));
+            }
             lock.keep();
             archive.location().put(Archive.BACKUPS + "/" + backup.id(), backup.encode());
             return backup;
@@ -203,8 +238,10 @@ final class BackupRun implements AutoCloseable {
         }
     }
 
-    private Backup.Stored store(BackupSource snapshot, int number, SnapshotFile file, Path scratch)
+    private Backup.Stored store(
+            BackupSource snapshot, int number, SnapshotFile file, Path scratch, @Nullable ReplayPoints points)
             throws IOException, InterruptedException {
+
         Backup.Stored known = byStamp.get(file.stamp());
         if (known != null) {
             return new Backup.Stored(file, known.fromLsn(), known.toLsn(), known.blocks());
@@ -213,6 +250,9 @@ final class BackupRun implements AutoCloseable {
         snapshot.download(number, copy);
         copiedBytes.addAndGet(file.bytes());
         LsnRange range = file.verify(copy);
+        if (points != null) {
+            points.add(copy, range.from(), range.to());
+        }
         List<String> hashes;
         try (InputStream in = Files.newInputStream(copy)) {
             hashes = storeBlocks(in, file.bytes());

@@ -14,6 +14,8 @@ import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
@@ -51,6 +53,8 @@ final class BackupState implements AutoCloseable {
 
     private BackupPacks packs;
     private @Nullable ArchiveReader archived;
+    private long lastLsn = -1;
+    private ByteBuffer lastCommand = ByteBuffer.allocate(0);
 
     /** @param directory a new directory, which closing deletes */
     BackupState(Archive archive, Path directory) throws IOException {
@@ -75,6 +79,27 @@ final class BackupState implements AutoCloseable {
         }
     }
 
+    /** Applies the entries of a later backup up to the last one that brings back a log of a name, or its topic, if there is one. */
+    void replayUndeletions(Backup later, long lastIndex, String name) throws IOException, InterruptedException {
+        long undeleted = -1;
+        try {
+            for (long lsn = index() + 1; lsn <= lastIndex; lsn++) {
+                Optional<ByteBuffer> command =
+                        EntryBytes.command(entries.read(later, lsn).payload());
+                if (command.isPresent()
+                        && BackupEntries.decode(command.get()) instanceof Command.Undelete undelete
+                        && (name.equals(undelete.name())
+                                || (LogName.partitionNumber(name) >= 0
+                                        && LogName.parent(name).equals(undelete.name())))) {
+                    undeleted = lsn;
+                }
+            }
+        } catch (BackupEntries.MissingEntryException e) {
+            // No replay gets further.
+        }
+        replay(later, undeleted);
+    }
+
     /** Applies the entries of a later backup that precede the deletion of a log. Returns false if the backup lacks some of them. */
     boolean replayUntilDeleted(Backup later, LogInfo log) throws IOException, InterruptedException {
         try {
@@ -93,14 +118,34 @@ final class BackupState implements AutoCloseable {
         return switch (BackupEntries.decode(command.duplicate())) {
             case Command.Delete(String name, long id) ->
                 name.equals(log.name()) && (id == Command.ANY_LOG || id == log.id());
-            case Command.DeleteSeries(LogSeries series) ->
-                series.isCurrent(state().logs())
-                        && (series.count() == 0
-                                ? series.name().equals(log.name())
-                                : IntStream.range(0, series.count())
-                                        .anyMatch(number -> log.name().equals(series.name() + "/" + number)));
+            case Command.DeleteSeries(LogSeries series) -> has(series, log);
+            case Command.SoftDelete delete ->
+                has(delete.series(), log)
+                        && (delete.expectedEnd() == Command.ANY_OFFSET
+                                || state().logs()
+                                        .describe(log.id())
+                                        .filter(now -> now.endOffset() == delete.expectedEnd())
+                                        .isPresent());
+            case Command.FinishRestore finish -> has(finish.series(), log);
             default -> false;
         };
+    }
+
+    private boolean has(LogSeries series, LogInfo log) {
+        return series.isCurrent(state().logs())
+                && IntStream.range(0, Math.max(1, series.count()))
+                        .anyMatch(number -> log.name().equals(series.logName(number)));
+    }
+
+    /** Returns the log of a name, or else the partitions of that topic. */
+    List<LogInfo> logsOf(String name) {
+        return state().logs()
+                .describe(name)
+                .map(List::of)
+                .orElseGet(() -> IntStream.range(0, state().topics().partitions(name))
+                        .mapToObj(number ->
+                                state().logs().describe(name + "/" + number).orElseThrow())
+                        .toList());
     }
 
     private Optional<ByteBuffer> next(Backup later) throws IOException, InterruptedException {
@@ -132,6 +177,12 @@ final class BackupState implements AutoCloseable {
         archived = new ArchiveReader(packs, CACHE_BYTES, READ_TIMEOUT, Environment.system());
     }
 
+    /** Switches a finished state to the latest version, which stores the topics that an older one guesses. */
+    void upgrade() {
+        ByteBuffer _ = replicated.apply(
+                Math.max(index() + 1, state().nextLsn()), new Command.Upgrade(StateVersion.latest()).encode());
+    }
+
     /** Returns the last entry, or -1. */
     long index() {
         return backups.isEmpty() ? -1 : backups.lastKey();
@@ -148,9 +199,14 @@ final class BackupState implements AutoCloseable {
 
     /** Reads a page at an offset below the end of the log. */
     RecordPage read(LogInfo log, long offset) throws IOException {
+        return read(log, offset, log.endOffset(), false);
+    }
+
+    /** @param skipsLost whether to return an empty page for lost records */
+    RecordPage read(LogInfo log, long offset, long toOffset, boolean skipsLost) throws IOException {
         try {
             return new PageReader(this::state, this::command, Objects.requireNonNull(archived))
-                    .read(log.id(), new PageReader.Query(offset, log.endOffset(), PAGE_RECORDS, PAGE_BYTES, null))
+                    .read(log.id(), new PageReader.Query(offset, toOffset, PAGE_RECORDS, PAGE_BYTES, null))
                     .filter(page -> page.nextOffset() > offset)
                     .orElseThrow(() -> new DamagedBackupException("the index has no batch there"));
         } catch (IOException e) {
@@ -161,7 +217,11 @@ final class BackupState implements AutoCloseable {
                             .anyMatch(cause -> cause instanceof AcceptedLossException
                                     || cause instanceof MissingObjectException
                                     || cause instanceof BackupEntries.MissingEntryException)) {
-                message += ". To go on without these records, add --skip-to " + unreadable.endOffset;
+                if (skipsLost) {
+                    return RecordPage.empty(unreadable.endOffset);
+                }
+                message += ". To go on without these records, add --skip-to " + unreadable.endOffset
+                        + ", or --skip-lost for all that are lost";
             }
             throw Throwables.getCausalChain(e).stream()
                             .anyMatch(cause -> cause instanceof DamagedBackupException
@@ -173,7 +233,16 @@ final class BackupState implements AutoCloseable {
         }
     }
 
+    /** The batches of an entry are read one after the other. */
     private ByteBuffer command(long lsn) throws IOException {
+        if (lsn != lastLsn) {
+            lastCommand = fetch(lsn);
+            lastLsn = lsn;
+        }
+        return lastCommand.duplicate();
+    }
+
+    private ByteBuffer fetch(long lsn) throws IOException {
         try {
             return EntryBytes.command(entries.readStored(
                                     Objects.requireNonNull(backups.ceilingEntry(lsn))

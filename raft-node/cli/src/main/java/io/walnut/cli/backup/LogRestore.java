@@ -24,7 +24,7 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Copies one log from a backup into a running cluster.
+ * Copies one log from a backup into a cluster whose state is too old for a {@link WholeRestore}.
  *
  * <p>Until the last step, the new log has a very high writer epoch that is derived from the source. That keeps other writers out, and
  * lets a later run recognise its unfinished work and continue at the end of the log.

@@ -99,7 +99,7 @@ public final class Restore implements AutoCloseable {
     }
 
     /**
-     * Opens the state at the chosen point for reading one log.
+     * Opens the state at the chosen point for reading one log or topic.
      *
      * @param search whether to ignore the point, and to take the last state of the log that the backups can provide
      * @param onlyDeleted whether to pass over a log that has taken the name of a deleted one
@@ -118,7 +118,14 @@ public final class Restore implements AutoCloseable {
                 if (restored.index() < index) {
                     restored.replay(read(before), index);
                 }
-                Optional<LogInfo> found = restored.state().logs().describe(log).filter(_ -> !onlyDeleted);
+                if (search
+                        && before < ids.size()
+                        && (!restored.logsOf(log).isEmpty()
+                                || restored.state().deletedLogs().has(log))) {
+                    restored.replayUndeletions(read(before), ids.get(before).index(), log);
+                }
+                Optional<LogInfo> found =
+                        restored.logsOf(log).stream().findFirst().filter(_ -> !onlyDeleted);
                 if (restored.state().deletedLogs().has(log)) {
                     if (found.isEmpty()) {
                         restored.finish();
@@ -126,7 +133,7 @@ public final class Restore implements AutoCloseable {
                         return restored;
                     }
                     // Producers often create a deleted log again, and the new one is rarely what the user wants back.
-                    if (search) {
+                    if (search && restored.state().deletedLogs().hasArchived(log)) {
                         throw new IOException("the backup has a deleted log '" + log
                                 + "' and a new one of that name; add --deleted for the first, or --to-index " + index
                                 + " for the second");
@@ -138,7 +145,7 @@ public final class Restore implements AutoCloseable {
                                 + ", but no backup has the entries in between, so its last records may be missing. Nothing was restored; to restore the log up to offset "
                                 + restored.state()
                                         .logs()
-                                        .describe(log)
+                                        .describe(found.get().id())
                                         .orElseThrow()
                                         .endOffset() + ", add --to-index "
                                 + restored.index());
@@ -152,7 +159,7 @@ public final class Restore implements AutoCloseable {
             }
             restored.close();
         }
-        String wanted = (onlyDeleted ? "deleted archived log '" : "log '") + log;
+        String wanted = (onlyDeleted ? "deleted log '" : "log '") + log;
         throw new IOException(
                 search
                         ? "no backup has a " + wanted
@@ -196,8 +203,15 @@ public final class Restore implements AutoCloseable {
             throw new IOException("backups " + ids.get(position - 1) + " and " + backup.id()
                     + " come from different clusters; restore one of them with --backup");
         }
-        if (position > 0 && compared.add(position)) {
-            OptionalLong differing = BackupOverlap.differingEntry(archive, ids.get(position - 1), backup);
+        Backup.Replay replay = backup.replay();
+        if (position > 0 && replay != null && !replay.continues(ids.get(position - 1))) {
+            throw new IOException(
+                    "backup " + backup.id() + " is not known to continue " + ids.get(position - 1)
+                            + ", as when a cluster has been put back to older volumes; restore one of them with --backup, or a point that is not between them");
+        }
+        if (position > 0 && replay == null && compared.add(position)) {
+            OptionalLong differing = BackupOverlap.compare(archive, ids.get(position - 1), backup)
+                    .differingEntry();
             if (differing.isPresent()) {
                 throw new IOException(
                         "backup " + backup.id() + " does not continue " + ids.get(position - 1)
@@ -208,7 +222,7 @@ public final class Restore implements AutoCloseable {
         return backup;
     }
 
-    /** Trims and removals of logs carry no time. Those after the last entry that is in time are left out, which keeps more. */
+    /** Trims and seals carry no time. Those after the last entry that is in time are left out, which keeps more. */
     private long indexAt(Instant time, Path scratch) throws IOException, InterruptedException {
         int before =
                 (int) ids.stream().takeWhile(id -> !id.time().isAfter(time)).count();
@@ -222,7 +236,7 @@ public final class Restore implements AutoCloseable {
                 for (; lsn <= last; lsn++) {
                     Optional<ByteBuffer> command =
                             EntryBytes.command(entries.read(next, lsn).payload());
-                    long timeMs = command.isPresent() ? timeMs(command.get()) : 0;
+                    long timeMs = command.isPresent() ? BackupEntries.timeMs(command.get()) : 0;
                     if (timeMs > time.toEpochMilli()) {
                         return index;
                     }
@@ -240,26 +254,6 @@ public final class Restore implements AutoCloseable {
         return new IOException(
                 "no backup is known to reach that point; make another one, or leave out the option to restore "
                         + ids.getLast());
-    }
-
-    /** Returns the time that the leader gave the command, or 0. */
-    private static long timeMs(ByteBuffer command) throws IOException {
-        return switch (BackupEntries.decode(command)) {
-            case Command.Append append -> append.timestampMs();
-            case Command.Transaction transaction -> transaction.timestampMs();
-            case Command.Create create -> create.timestampMs();
-            case Command.Configure configure -> configure.timestampMs();
-            case Command.CreateSeries create -> create.timestampMs();
-            case Command.GrowSeries grow -> grow.timestampMs();
-            case Command.ConfigureTopicQueue queue -> queue.timestampMs();
-            case Command.MoveTopicCursor move -> move.timestampMs();
-            case Command.EndTransaction end -> end.timestampMs();
-            case Command.Lease lease -> lease.timestampMs();
-            case Command.UseQueues use -> use.timestampMs();
-            case Command.Expire expire -> expire.timestampMs();
-            case Command.Retain retain -> retain.timestampMs();
-            default -> 0;
-        };
     }
 
     @Override

@@ -7,11 +7,13 @@ import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -29,17 +31,17 @@ import picocli.CommandLine.Spec;
         name = "restore-log",
         mixinStandardHelpOptions = true,
         description = {
-            "Copy one log from a backup into a running cluster.",
-            "Keeps its offsets, records, cursors, queues and settings. By default, takes the last state of the log that the backups have. If the command is interrupted, run it again."
+            "Copy a log or a topic from a backup into a running cluster.",
+            "Keeps its offsets, times, cursors, queues, keys and settings. By default, takes the last state that the backups have. If the command is interrupted, run it again."
         })
 final class RestoreLogCommand implements Callable<Integer> {
     @Mixin
     RestorePoint point;
 
-    @Parameters(index = "1", paramLabel = "LOG", description = "The name of the log in the backup.")
+    @Parameters(index = "1", paramLabel = "LOG", description = "The name of the log or topic in the backup.")
     String log;
 
-    @Option(names = "--as", required = true, paramLabel = "NAME", description = "The name of the new log.")
+    @Option(names = "--as", required = true, paramLabel = "NAME", description = "The name of the new log or topic.")
     String name;
 
     @Mixin
@@ -54,8 +56,16 @@ final class RestoreLogCommand implements Callable<Integer> {
             description = "Leave out the records below this offset that are not restored yet, to get past lost ones.")
     long skipTo;
 
-    @Option(names = "--deleted", description = "Restore a deleted archived log although a new log has taken its name.")
+    @Option(names = "--deleted", description = "Restore a deleted log although a new log has taken its name.")
     boolean deleted;
+
+    @Option(names = "--skip-lost", description = "Leave out all lost records.")
+    boolean skipLost;
+
+    @Option(
+            names = "--keep-expired",
+            description = "Leave out the setting --max-age, which would remove old records at once.")
+    boolean keepExpired;
 
     @Spec
     CommandSpec spec;
@@ -77,16 +87,32 @@ final class RestoreLogCommand implements Callable<Integer> {
         try (Restore restore = point.open();
                 Walnut walnut = client.connect(parent.terminal);
                 BackupState restored = restore.stateWith(log, !point.isGiven(), deleted, scratch)) {
-            LogInfo source = restored.state().logs().describe(log).orElseThrow();
+            List<LogInfo> sources = restored.logsOf(log);
+            LogInfo source = sources.getFirst();
+            boolean single = source.name().equals(log);
             err.println(Printable.of("walnut: restoring '" + log + "' as it was at index " + restored.index()));
+            if (!deleted && restored.state().deletedLogs().has(log)) {
+                err.println(Printable.of(
+                        "walnut: the backup also has an earlier, deleted '" + log + "'; --deleted chooses that one"));
+            }
             err.flush();
-            long records = new LogRestore(restored, log, walnut, name, err).run(skipTo);
+            long records;
+            if (walnut.status().stateVersion() >= StateVersion.WHOLE_RESTORES) {
+                records = new WholeRestore(restored, log, walnut.admin()::call, name, err)
+                        .run(new WholeRestore.Choices(skipTo, skipLost, keepExpired, System.currentTimeMillis()));
+            } else if (single && !skipLost) {
+                records = new LogRestore(restored, log, walnut, name, err).run(skipTo);
+            } else {
+                throw new IOException("a whole topic and --skip-lost need version " + StateVersion.WHOLE_RESTORES
+                        + " of the state; run 'walnut upgrade finalize', or restore each log on its own");
+            }
             Map<String, @Nullable Object> row = new LinkedHashMap<>();
             row.put("log", name);
             row.put("backup", restored.backup().id());
             row.put("index", restored.index());
-            row.put("start_offset", source.startOffset());
-            row.put("end_offset", source.endOffset());
+            row.put("start_offset", single ? source.startOffset() : null);
+            row.put("end_offset", single ? source.endOffset() : null);
+            row.put("partitions", single ? null : sources.size());
             row.put("copied_records", records);
             client.output().print(parent.terminal, row);
             return ExitCode.OK;

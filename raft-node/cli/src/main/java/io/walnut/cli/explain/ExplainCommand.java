@@ -213,6 +213,9 @@ public final class ExplainCommand implements Runnable {
             Map<String, Long> logs = new LinkedHashMap<>();
             disk.contents().largestLogs().forEach(log -> logs.put(log.name(), log.bytes()));
             fields.put("largest_logs", logs);
+            fields.put("deleted_logs", disk.contents().recovery().deletedLogs());
+            fields.put("deleted_bytes", disk.contents().recovery().deletedBytes());
+            fields.put("backup_bytes", disk.contents().recovery().backupBytes());
             return fields;
         }
     }

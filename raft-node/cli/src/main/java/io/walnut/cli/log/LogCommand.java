@@ -30,7 +30,7 @@ import picocli.CommandLine.Spec;
         name = "log",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "Create, list, describe, change, compact, seal and delete logs and topics.")
+        description = "Create, list, describe, change, compact, seal, delete and undelete logs and topics.")
 public final class LogCommand implements Runnable {
     @Spec
     CommandSpec spec;
@@ -46,7 +46,9 @@ public final class LogCommand implements Runnable {
                 .addSubcommand(new Fence(terminal))
                 .addSubcommand(new Compact(terminal))
                 .addSubcommand(new Seal(terminal))
-                .addSubcommand(new Rm(terminal));
+                .addSubcommand(new Rm(terminal))
+                .addSubcommand(new DeletedLogCommands.Undelete(terminal))
+                .addSubcommand(new DeletedLogCommands.Purge(terminal));
     }
 
     @Override
@@ -163,12 +165,24 @@ public final class LogCommand implements Runnable {
         @Option(names = "--topics", description = "List each topic once, in place of its partitions.")
         boolean topics;
 
+        @Option(names = "--deleted", description = "List the deleted logs and topics that can be brought back.")
+        boolean deleted;
+
         Ls(Terminal terminal) {
             super(terminal);
         }
 
         @Override
         protected void run(Walnut walnut) throws IOException {
+            if (deleted) {
+                client.output.print(
+                        terminal,
+                        DeletedLogCommands.COLUMNS,
+                        walnut.listDeleted(prefix).stream()
+                                .map(DeletedLogCommands::row)
+                                .toList());
+                return;
+            }
             if (topics) {
                 client.output.print(
                         terminal,
@@ -375,7 +389,7 @@ public final class LogCommand implements Runnable {
             name = "rm",
             aliases = "delete",
             mixinStandardHelpOptions = true,
-            description = "Delete a log or topic, and its records.")
+            description = "Delete a log or topic. 'walnut log undelete' brings it back, for a day by default.")
     static final class Rm extends ClientCommand {
         @Parameters(paramLabel = "LOG", description = "Name of the log or topic.")
         String log;

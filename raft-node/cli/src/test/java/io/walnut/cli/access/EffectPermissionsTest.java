@@ -13,6 +13,7 @@ import io.walnut.cli.access.Effects.Resource;
 import io.walnut.cli.access.Effects.Right;
 import io.walnut.cli.access.Effects.Subject;
 import io.walnut.cli.access.Effects.Way;
+import io.walnut.client.DeletedLog;
 import io.walnut.client.LogSettings;
 import io.walnut.client.QueueSettings;
 import io.walnut.client.WalnutException;
@@ -313,5 +314,24 @@ class EffectPermissionsTest {
                 .hasMessageNotContaining("acl add"); // see what that would do:
         admin.command("acl add sender read --topic hooks");
         assertThatThrownBy(() -> user.rest(delivery)).hasMessageContaining("status 401");
+    }
+
+    @Test
+    void bringingATopicBackNeedsRightsOnBothNames() throws Exception {
+        admin.java.partitioned("gone").create(2, LogSettings.KEEP_ALL);
+        admin.java.delete("gone");
+        DeletedLog gone = admin.java.listDeleted("gone").getFirst();
+        admin.command("acl add user create --topic own");
+        assertThat(user.java.listDeleted("gone")).isEmpty();
+        assertThatThrownBy(() -> user.java.purge(gone)).isInstanceOf(WalnutException.PermissionDenied.class);
+        assertThatThrownBy(() -> user.java.undelete(gone, "own")).isInstanceOf(WalnutException.PermissionDenied.class);
+
+        admin.command("acl add user delete --topic gone");
+        assertThat(user.java.listDeleted("gone")).containsExactly(gone);
+        assertThatThrownBy(() -> user.java.undelete(gone, "own")).hasMessageContaining("'read'");
+        admin.command("acl add user read --topic gone");
+        assertThatThrownBy(() -> user.java.undelete(gone, "gone")).hasMessageContaining("'create'");
+        user.java.undelete(gone, "own");
+        assertThat(admin.java.list("own/")).hasSize(2);
     }
 }

@@ -200,7 +200,7 @@ class RestoreTest {
         archive.location()
                 .put(
                         Archive.BACKUPS + "/" + id,
-                        new Backup(id.toString(), "test", "", "n1", 0, files, List.of(), null).encode());
+                        new Backup(id.toString(), "test", "", "n1", 0, files, List.of(), null, null).encode());
 
         return archive;
     }

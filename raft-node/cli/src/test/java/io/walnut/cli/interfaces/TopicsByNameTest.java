@@ -33,7 +33,9 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -301,5 +303,35 @@ class TopicsByNameTest {
                 return false;
             }
         });
+    }
+
+    @Test
+    void aTrimHidesManyOlderValuesAlsoFromAConditionOnTheirPartition() {
+        int keys = 30_000;
+        PartitionedLog topic = create("replaced", 2, COMPACTED);
+        for (String log : topic.logs()) {
+            walnut.append(
+                    log,
+                    IntStream.range(0, keys)
+                            .mapToObj(key -> put("k" + key, log))
+                            .toArray(Record[]::new));
+        }
+        walnut.trim("replaced/1", keys);
+        for (int key = 0; key < keys; key += 997) {
+            assertThat(topic.get(("k" + key).getBytes(UTF_8))).isEmpty();
+        }
+        walnut.append("replaced/0", AppendCondition.keyAbsent("k0".getBytes(UTF_8)), put("k0", "again"));
+        assertThat(topic.get("k0".getBytes(UTF_8))).isPresent();
+    }
+
+    @Test
+    void aSeekOfAKafkaGroupCoversThePartitionsThatItHasNotRead() throws Exception {
+        create("unread", 2, LogSettings.KEEP_ALL);
+        ports.kafka
+                .alterConsumerGroupOffsets("unread", Map.of(new TopicPartition("unread", 0), new OffsetAndMetadata(0)))
+                .all()
+                .get();
+        assertThat(ports.cli("group seek unread start").findValuesAsText("log"))
+                .containsExactly("unread/0", "unread/1");
     }
 }

@@ -8,6 +8,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.service.append.ImportOperations;
+import io.walnut.node.service.append.RestoreOperations;
 import io.walnut.node.service.queue.QueueOperations;
 import io.walnut.node.service.raft.UpgradeFinalizer;
 import io.walnut.node.support.NodeReport;
@@ -21,6 +22,7 @@ public record AdminServices(
         RaftGroupNode group,
         NodeConfig config,
         ImportOperations imports,
+        RestoreOperations restores,
         QueueOperations queues,
         UpgradeFinalizer finalizer,
         Optional<ArchiveAdmin> archive,
@@ -36,6 +38,7 @@ public record AdminServices(
         return List.of(
                 new AlarmService(group, errors),
                 new ImportService(imports, queues, config, errors),
+                new RecoveryService(restores, errors),
                 new SnapshotService(group, tierStore, config, errors),
                 new HashService(group, errors),
                 new MemberService(group, errors),

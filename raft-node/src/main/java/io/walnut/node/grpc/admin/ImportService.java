@@ -104,7 +104,7 @@ final class ImportService extends ImportServiceGrpc.ImportServiceImplBase {
                 int bytes = CodedOutputStream.computeMessageSize(RecordBatch.RECORDS_FIELD_NUMBER, record);
                 long offset = batch.getBaseOffset() + i;
                 if (!open.isEmpty() && (offset != openEnd || openBytes + bytes > batchBytes)) {
-                    joined.add(encode(open, openEnd));
+                    joined.add(encode(open, openEnd, 0));
                     open.clear();
                     openBytes = 0;
                 }
@@ -114,7 +114,7 @@ final class ImportService extends ImportServiceGrpc.ImportServiceImplBase {
             }
         }
         if (!open.isEmpty()) {
-            joined.add(encode(open, openEnd));
+            joined.add(encode(open, openEnd, 0));
         }
         return joined;
     }
@@ -125,7 +125,7 @@ final class ImportService extends ImportServiceGrpc.ImportServiceImplBase {
                 : record.toBuilder().setTimeMs(appendMs).build();
     }
 
-    private static List<Record> parse(EncodedBatch batch) throws ServiceException {
+    static List<Record> parse(EncodedBatch batch) throws ServiceException {
         if (crc32c(batch.getRecords().asReadOnlyByteBuffer()) != batch.getCrc32C()) {
             throw ServiceException.of(
                     ServiceException.Code.CHECKSUM_MISMATCH,
@@ -143,10 +143,10 @@ final class ImportService extends ImportServiceGrpc.ImportServiceImplBase {
         }
     }
 
-    private static RecordPage.Run encode(List<Record> records, long endOffset) {
+    static RecordPage.Run encode(List<Record> records, long endOffset, long timestampMs) {
         ByteBuffer bytes = ByteBuffer.wrap(
                 RecordBatch.newBuilder().addAllRecords(records).build().toByteArray());
-        return new RecordPage.Run(endOffset - records.size(), records.size(), 0, bytes, crc32c(bytes));
+        return new RecordPage.Run(endOffset - records.size(), records.size(), timestampMs, bytes, crc32c(bytes));
     }
 
     private static int crc32c(ByteBuffer bytes) {

@@ -72,7 +72,8 @@ public final class Api {
         return new Api(
                 Stream.of(
                                 new ClusterRoutes(config, cluster, poll).all(),
-                                new LogRoutes(service.logs(), service.reads(), service.lag()).all(),
+                                new LogRoutes(service.logs(), service.reads(), service.lag(), service.deletedLogs())
+                                        .all(),
                                 new TopicRoutes(service).all())
                         .flatMap(routes -> routes)
                         .toList(),

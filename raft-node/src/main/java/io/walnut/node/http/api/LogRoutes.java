@@ -10,6 +10,7 @@ import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.cursor.LagOperations;
+import io.walnut.node.service.log.DeletedLogOperations;
 import io.walnut.node.service.log.LogDescription;
 import io.walnut.node.service.log.LogOperations;
 import io.walnut.node.service.read.ReadOperations;
@@ -23,7 +24,7 @@ import java.util.Locale;
 import java.util.stream.Stream;
 
 /** The routes about logs. They answer from what this node has applied, and therefore need no leader. */
-record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag) {
+record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag, DeletedLogOperations deleted) {
     private static final int MOST_CURSORS = 200;
     private static final int MOST_RECORDS = 500;
     private static final int DEFAULT_LIMIT = 100;
@@ -35,6 +36,7 @@ record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag) {
         return Stream.of(
                 new Route("logs", Rule.SOME_LOG, List.of("prefix", "contains", "after", "limit"), this::list),
                 new Route("log", Rule.DESCRIBE_LOG, List.of("log"), this::describe),
+                new Route("deleted", Rule.SOME_LOG, List.of("prefix", "after_id", "limit"), this::deleted),
                 new Route("cursors", Rule.SOME_LOG, List.of("contains", "limit"), this::cursors),
                 new Route("records", Rule.READ_LOG, List.of("log", "from", "last", "limit"), this::records));
     }
@@ -48,6 +50,29 @@ record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag) {
                 logs.search(call.context(), query.text("prefix"), query.text("contains"), query.text("after"), limit);
         page.logs().forEach(log -> put(log, found.addObject()));
         page.nextAfter().ifPresent(after -> answer.put("next_after", after));
+    }
+
+    private void deleted(Call call, ObjectNode answer) throws ApiException, ServiceException {
+        Query query = call.query();
+        int limit = (int) query.number("limit", 1, LogOperations.MAX_LISTED, DEFAULT_LIMIT);
+        List<DeletedLogOperations.Kept> page = deleted.list(
+                call.context(),
+                query.text("prefix"),
+                query.number("after_id", 0, Long.MAX_VALUE, 0),
+                limit,
+                Consistency.LOCAL);
+        ArrayNode found = answer.putArray("deleted");
+        page.forEach(kept -> found.addObject()
+                .put("name", kept.log().name())
+                .put("id", kept.log().id())
+                .put("partitions", kept.log().partitions())
+                .put("record_count", kept.log().records())
+                .put("deleted_ms", kept.log().deletedMs())
+                .put("kept_until_ms", kept.untilMs()));
+        if (page.size() == limit) {
+            answer.put("next_after_id", page.getLast().log().id());
+        }
+        markIfStale(reads, answer);
     }
 
     private void describe(Call call, ObjectNode answer) throws ApiException {

@@ -18,6 +18,9 @@ import java.util.stream.LongStream;
 final class CleanedSegments {
     private static final String FILE_NAME = "cleaned";
 
+    /** Follows the rows. Release 0.4.0 does not write it, and has left the errors of jobs in its segments. */
+    private static final long WITHOUT_TEXT = 1;
+
     /**
      * What is known about a segment.
      *
@@ -37,7 +40,7 @@ final class CleanedSegments {
         this.file = new ProgressFile(directory.resolve(FILE_NAME));
         long[] saved = file.read();
         for (int i = 0; i + 2 < saved.length; i += 3) {
-            byStamp.put(saved[i], new Content(saved[i + 1], saved[i + 2]));
+            byStamp.put(saved[i], new Content(saved.length % 3 == 1 ? saved[i + 1] : Content.UNKNOWN, saved[i + 2]));
         }
     }
 
@@ -56,9 +59,9 @@ final class CleanedSegments {
         byStamp.keySet().retainAll(Set.copyOf(stamps.values()));
         stamps.forEach((part, stamp) ->
                 Optional.ofNullable(written.get(part.lsns())).ifPresent(content -> byStamp.put(stamp, content)));
-        file.write(byStamp.entrySet().stream()
+        LongStream rows = byStamp.entrySet().stream()
                 .flatMapToLong(
-                        row -> LongStream.of(row.getKey(), row.getValue().records, row.getValue().estimatedBytes))
-                .toArray());
+                        row -> LongStream.of(row.getKey(), row.getValue().records, row.getValue().estimatedBytes));
+        file.write(LongStream.concat(rows, LongStream.of(WITHOUT_TEXT)).toArray());
     }
 }

@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Writes segments again to free their space. <em>Packing</em> and <em>joining</em> keep every entry. <em>Cleaning</em> keeps only live
- * records. <em>Erasing</em> removes only dead records, however few. Each call does a bounded amount of work. For one thread. See ADR 46.
+ * records. <em>Erasing</em> does the same, however little that frees. Each call does a bounded amount of work. For one thread. See ADR 46.
  *
  * <p>Cleaning keeps the entries that a member still lacks, unless they are more than 4,096 entries old. That member then gets a snapshot.
  */
@@ -128,14 +128,19 @@ public final class Cleaner {
                 .toList();
     }
 
-    /** Spares the entries that a member lacks, unless it is so far behind that a purge would not spare them either, or space is short. */
+    /**
+     * Spares the entries that the next backup needs, and those that a member lacks, unless it is so far behind that a purge would not spare them
+     * either. Spares none if space is short.
+     */
     private long limit() {
         long applied = store.applied();
         if (store.pressure().isCritical()) {
             return applied;
         }
         long everywhere = store.raft().committedEverywhere();
-        return Math.clamp(everywhere, applied - FollowerRetention.PRESERVED_ENTRIES, applied);
+        return Math.min(
+                store.snapshots().keptForBackups(),
+                Math.clamp(everywhere, applied - FollowerRetention.PRESERVED_ENTRIES, applied));
     }
 
     // ---- removing dead records

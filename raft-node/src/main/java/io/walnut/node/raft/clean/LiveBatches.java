@@ -6,7 +6,9 @@ import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.LiveOffsets;
+import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.command.BatchReader;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.ReducedEntry;
 import io.walnut.wal.logs.gaps.OffsetRanges;
@@ -126,7 +128,7 @@ public final class LiveBatches {
     }
 
     /**
-     * Returns an entry without its dead records: the entry itself if it has none, and null if it has no others.
+     * Returns an entry with nothing but its live records: the entry itself if it has no others, and null if it has none. Keeps those of Raft.
      *
      * @param snapshot the index of a snapshot that was taken after this object was created
      */
@@ -137,7 +139,7 @@ public final class LiveBatches {
             return entry;
         }
         if (nextEntry(entry.lsn()) != entry.lsn()) {
-            return BatchReader.itemsIfAny(command).isEmpty() ? entry : null;
+            return null;
         }
         return reduce(entry.lsn(), command, snapshot)
                 .map(bytes -> new WalRecord(entry.lsn(), EntryTag.reduced(entry.tag()), bytes))
@@ -147,7 +149,7 @@ public final class LiveBatches {
     /** The same for a command or a reduced entry that has live records. Empty if it has no others. */
     public Optional<ByteBuffer> reduce(long lsn, ByteBuffer command, long snapshot) throws IOException {
         List<AppendItem> items = new ArrayList<>(BatchReader.items(command, lsn));
-        boolean changed = false;
+        boolean changed = hasText(command);
         for (int slot = 0; slot < items.size(); slot++) {
             AppendItem smaller = reduce(items.get(slot), place(lsn, slot));
             if (smaller != null) {
@@ -160,6 +162,18 @@ public final class LiveBatches {
         return changed
                 ? Optional.of(new ReducedEntry(lsn, Math.max(earlier, snapshot), items).encode())
                 : Optional.empty();
+    }
+
+    /** The errors of jobs and the names of cursors can share an entry with live records. */
+    private static boolean hasText(ByteBuffer command) {
+        try {
+            return !ReducedEntry.isIn(command)
+                    && Command.decode(command.duplicate()) instanceof Command.Transaction transaction
+                    && !(transaction.moves().isEmpty()
+                            && transaction.settlements().isEmpty());
+        } catch (MalformedException e) {
+            return false; // its batches have just been decoded
+        }
     }
 
     /** Returns null if the slot stays as it is. */

@@ -20,6 +20,11 @@ public record SpacePressure(ReplicatedState state, LongSupplier freeBytes, long 
         return hasLessThan(HIGH_BELOW_SEGMENTS);
     }
 
+    /** Returns whether what is kept only for a recovery must go, which is well before the disk is full. */
+    public boolean isShort(long walBytes) {
+        return freeBytes.getAsLong() < Math.max(HIGH_BELOW_SEGMENTS * segmentBytes, walBytes / 4);
+    }
+
     /** Returns whether space matters more than sparing an absent member a snapshot. */
     boolean isCritical() {
         return hasLessThan(CRITICAL_BELOW_SEGMENTS);

@@ -9,8 +9,13 @@ import java.util.List;
  * @param dueBytes the dead bytes and the padding that the next round of the cleaner frees
  * @param largestLogs largest first
  */
-public record SpaceUse(Segments segments, long dueBytes, List<LargestLogs.LocalSize> largestLogs) {
-    public static final SpaceUse UNKNOWN = new SpaceUse(new Segments(0, 0, 0, 0, 0), 0, List.of());
+public record SpaceUse(
+        Segments segments, long dueBytes, List<LargestLogs.LocalSize> largestLogs, ForRecovery recovery) {
+    public static final SpaceUse UNKNOWN =
+            new SpaceUse(new Segments(0, 0, 0, 0, 0), 0, List.of(), new ForRecovery(0, 0, 0));
+
+    /** What stays so that mistakes can be undone, as the message {@code DiskUse} describes it. */
+    public record ForRecovery(long deletedLogs, long deletedBytes, long backupBytes) {}
 
     /**
      * The totals of the measured segments.

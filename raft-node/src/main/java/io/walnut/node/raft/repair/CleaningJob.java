@@ -7,8 +7,10 @@ import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.clean.SpacePressure;
 import io.walnut.node.raft.clean.SpaceUse;
 import io.walnut.node.raft.state.LogsState;
+import io.walnut.wal.logs.RecoverableLog;
 import io.walnut.wal.logs.machine.LargestLogs;
 import java.io.IOException;
+import java.util.LongSummaryStatistics;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
@@ -161,10 +163,28 @@ final class CleaningJob implements Job {
                     segments,
                     (segments.cleanableBytes() >= store.segmentBytes() ? segments.cleanableBytes() : 0)
                             + (segments.packableBytes() >= leastPadding(cleanAt) ? segments.packableBytes() : 0),
-                    LargestLogs.of(logs.state(), REPORTED_LOGS));
+                    LargestLogs.of(logs.state(), REPORTED_LOGS),
+                    forRecovery(logs));
             reportAt =
                     Math.max(reportAt, begin + Math.min(SURVEY_PAUSE_FACTOR * (clock.now() - begin), PACK_ALL_EVERY));
         }
+    }
+
+    private SpaceUse.ForRecovery forRecovery(LogsState logs) {
+        LongSummaryStatistics deleted = logs.state()
+                .deletedLogs()
+                .recoverableUpTo(Long.MAX_VALUE)
+                .mapToLong(RecoverableLog::localBytes)
+                .summaryStatistics();
+        long keptFrom = logs.keptForBackups(System.currentTimeMillis());
+        return new SpaceUse.ForRecovery(
+                deleted.getCount(),
+                deleted.getSum(),
+                keptFrom == Long.MAX_VALUE
+                        ? 0
+                        : Math.max(
+                                0,
+                                store.wal().stats().bytesOnDisk() - store.wal().bytesBelow(keptFrom)));
     }
 
     boolean isCleaningAll() {

@@ -6,6 +6,7 @@ import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.raft.clean.Cleaner;
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.clean.ProgressFile;
+import io.walnut.node.raft.state.LogsState;
 import io.walnut.wal.SealedFiles.Part;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -18,7 +19,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Keeps the deadline of {@code storage.erase-within}. Four times within that time, a <em>pass</em> removes from this member's files every
  * record that was dead when the pass began. A pass should end before the next one is due, so a record goes within half of the time. The other
- * half is for {@code tier.delete-delay}, during which a deleted log with archived records still counts as live.
+ * half is for the time during which a deleted log still counts as live.
  */
 final class ErasureJob implements Job {
     private static final Logger LOG = LoggerFactory.getLogger(ErasureJob.class);
@@ -124,6 +125,9 @@ final class ErasureJob implements Job {
         obstacle = "it cannot seal its active segment";
         long applied = store.applied();
         store.wal().roll();
+        if (store.state() instanceof LogsState logs) {
+            logs.state().renewLayers();
+        }
         beganAt = now;
         shrinks = store.log().shrinks();
         skippedDamage = false;

@@ -5,9 +5,11 @@ import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.image.ImagePacks;
+import io.walnut.wal.logs.image.ImageReader;
 import io.walnut.wal.tool.SegmentFile;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
@@ -161,6 +163,10 @@ public record SnapshotImage(
     /** Returns the packs that the state knows. Needs little heap. */
     public static List<PackUsage> packs(Path file) throws IOException {
         return readLogs(file, ImagePacks::read);
+    }
+
+    public static List<BackupMark> backupMarks(Path file) throws IOException {
+        return readLogs(file, ImageReader::backupMarks);
     }
 
     public static int stateVersion(Path file) throws IOException {

@@ -32,6 +32,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -81,6 +82,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
     private final AtomicBoolean outdated = new AtomicBoolean();
     private final AtomicReference<@Nullable String> suspectedIndexFile = new AtomicReference<>();
     private volatile Consumer<OptionalLong> onSuspect = _ -> {};
+    private volatile LongSupplier keptForBackups = () -> Long.MAX_VALUE;
 
     /** Whether the receiver has verified the snapshot that was installed last. Guarded by this. */
     private boolean verified;
@@ -449,6 +451,15 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
     @Override
     public long trimFloor() {
         return valid.stream().mapToLong(Snapshot::floor).min().orElse(0);
+    }
+
+    public void keepForBackups(LongSupplier firstEntry) {
+        keptForBackups = firstEntry;
+    }
+
+    @Override
+    public long keptForBackups() {
+        return keptForBackups.getAsLong();
     }
 
     @Override

@@ -219,6 +219,14 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
                 : 0;
     }
 
+    /** See {@code BackupMarks.keptFrom}. Does not block; while a snapshot is being loaded, every entry counts as kept. */
+    public long keptForBackups(long nowMs) {
+        CompletableFuture<LogStateMachine> current = latest;
+        return current.state() == Future.State.SUCCESS
+                ? current.resultNow().backups().keptFrom(nowMs)
+                : 0;
+    }
+
     @Override
     public void save(OutputStream out) throws IOException {
         state().save(out);

@@ -44,6 +44,11 @@ public interface SnapshotSource {
     /** Returns the lowest LSN that a kept snapshot or a live named log needs. Everything below may be trimmed. */
     long trimFloor();
 
+    /** Returns the first entry that the next backup needs whole, or {@link Long#MAX_VALUE}. */
+    default long keptForBackups() {
+        return Long.MAX_VALUE;
+    }
+
     /** Whether this is the latest snapshot, and has the segments of the WAL as they were after the last repair. */
     default boolean isCurrent(SnapshotInfo snapshot) {
         return true;

@@ -15,7 +15,7 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Trims the WAL in the background, up to the first entry that a snapshot or a named log still needs. */
+/** Trims the WAL in the background, up to the first entry that a snapshot, a named log or the next backup still needs. */
 final class Trimmer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Trimmer.class);
 
@@ -46,7 +46,7 @@ final class Trimmer implements AutoCloseable {
     }
 
     private void trim(long lsn) {
-        long floor = Math.min(lsn, snapshots.trimFloor());
+        long floor = Math.min(lsn, Math.min(snapshots.trimFloor(), snapshots.keptForBackups()));
         try {
             if (floor > wal.startLsn()) {
                 List<SealedFiles.Part> parts = wal.sealedFiles().parts();

@@ -132,13 +132,18 @@ public final class ImportOperations {
     }
 
     private AppendItem item(LogInfo log, LogPolicy policy, long epoch, RecordPage.Run batch) throws ServiceException {
+        return item(log.id(), policy, epoch, batch, 0);
+    }
+
+    AppendItem item(long logId, LogPolicy policy, long epoch, RecordPage.Run batch, long sequence)
+            throws ServiceException {
         // A log can have records with a time to live from when it was still compacted by key.
         var check = replica.stateVersion() >= StateVersion.LARGE_BATCHES
                 ? new BatchCheck(config.largestBatchBytes(), ANY_RECORD)
                 : new BatchCheck(config.limits().batchBytes(), ANY_RECORD);
         RecordTimes times = check.check(batch.bytes(), batch.count(), batch.crc32c());
         ByteBuffer stored = BatchCompression.compress(batch.bytes().asReadOnlyBuffer(), policy.codec());
-        return new AppendItem(log.id(), 0, 0, 0, batch.count(), batch.crc32c(), stored, batch.baseOffset(), epoch)
+        return new AppendItem(logId, 0, 0, sequence, batch.count(), batch.crc32c(), stored, batch.baseOffset(), epoch)
                 .withRecordTimes(times);
     }
 

@@ -88,7 +88,7 @@ public final class KeyLookups {
         return new KeyChecks(
                 policy.compactByKey() ? fingerprints(log, records, batch.count()) : null,
                 found == null ? null : found.condition,
-                id == null ? null : idempotency(call, log.id(), id, contentHash(keys, records, own)),
+                id == null ? null : idempotency(call, log.id(), false, id, contentHash(keys, records, own)),
                 topic == null
                         ? null
                         : new KeyChecks.OfTopic(
@@ -97,7 +97,7 @@ public final class KeyLookups {
                                 id == null || routed == null
                                         ? null
                                         : new KeyChecks.TopicKey(
-                                                idempotency(call, scopeOf(topic), id, routed.contentHash()),
+                                                idempotency(call, topic.id(), true, id, routed.contentHash()),
                                                 routed.placement(),
                                                 routed.repeat())));
     }
@@ -135,11 +135,6 @@ public final class KeyLookups {
                                 .allMatch(number -> call.may(ServiceOperation.FENCE, topic.partition(number)))
                 ? topic
                 : null;
-    }
-
-    /** Differs from the id of every log. */
-    private static long scopeOf(KnownTopic topic) {
-        return -topic.id();
     }
 
     /** A condition with the result of its lookup, as in {@link KeyChecks.OfTopic}. */
@@ -202,6 +197,12 @@ public final class KeyLookups {
                         .toList();
         TopicKeys.Write newest =
                 writes.stream().findFirst().filter(TopicKeys.Write::live).orElse(null);
+        // Clients of release 0.4.0 ask the topic for a key, but name a partition in their condition.
+        if (newest != null
+                && expected == KeyChecks.ABSENT
+                && replica.keys().isSuperseded(newest.log().id(), newest.offset())) {
+            newest = null;
+        }
         long found = newest == null ? KeyChecks.ABSENT : newest.offset();
         boolean elsewhere = newest != null
                 && found == expected
@@ -246,33 +247,31 @@ public final class KeyLookups {
     /** Returns whether a log would take a batch with an idempotency key for a repeat. */
     public boolean isRepeat(CallContext call, LogInfo log, NewBatch batch) throws ServiceException {
         long hash = contentHash(batch.keys(), batch.records(), batch.count());
-        return first(call, log.id(), batch)
+        return first(call, log.id(), false, batch)
                 .filter(first -> first.contentHash() == hash)
                 .isPresent();
     }
 
     /** Returns the first append with the idempotency key of a batch through the name of a topic, while the key is in use. */
     public Optional<FirstAppend> first(CallContext call, KnownTopic topic, NewBatch batch) throws ServiceException {
-        return first(call, scopeOf(topic), batch);
+        return first(call, topic.id(), true, batch);
     }
 
-    private Optional<FirstAppend> first(CallContext call, long scope, NewBatch batch) throws ServiceException {
-        String key = Objects.requireNonNull(batch.keys().idempotencyKey());
-        return replica.keys().firstAppend(idempotency(call, scope, key, 0), leader.nowMs());
-    }
-
-    private KeyChecks.Idempotency idempotency(CallContext call, long scope, String key, long contentHash)
+    private Optional<FirstAppend> first(CallContext call, long logId, boolean ofTopic, NewBatch batch)
             throws ServiceException {
+        String key = Objects.requireNonNull(batch.keys().idempotencyKey());
+        return replica.keys().firstAppend(idempotency(call, logId, ofTopic, key, 0), leader.nowMs());
+    }
+
+    private KeyChecks.Idempotency idempotency(
+            CallContext call, long logId, boolean ofTopic, String key, long contentHash) throws ServiceException {
         byte[] text = key.getBytes(StandardCharsets.UTF_8);
         if (text.length == 0 || text.length > MAX_IDEMPOTENCY_KEY_BYTES) {
             throw ServiceException.invalid("the idempotency key has " + text.length + " bytes; expected 1 to "
                     + MAX_IDEMPOTENCY_KEY_BYTES + ", such as the id of a request");
         }
         leader.requireStateVersion(StateVersion.KEY_CHECKS);
-        KeyHash id = KeyHash.of(ByteBuffer.allocate(Long.BYTES + text.length)
-                .putLong(scope)
-                .put(text)
-                .flip());
+        KeyHash id = replica.keys().idempotencyId(logId, ofTopic, text);
         LogInfo stored = replica.keys().idempotencyLog().orElse(null);
         if (stored == null) {
             return new KeyChecks.Idempotency(id, contentHash, 0, null);

@@ -17,6 +17,8 @@ public enum ServiceOperation {
     FENCE(Permission.APPEND, true),
     TRIM(Permission.TRIM, true),
     DELETE(Permission.DELETE, true),
+    UNDELETE(Permission.DELETE, true),
+    PURGE(Permission.DELETE, true),
     MOVE_CURSOR(Permission.CONSUME, false),
     LEASE_CURSOR(Permission.CONSUME, false),
     REMOVE_CURSOR(Permission.CONSUME, true),

@@ -211,7 +211,8 @@ public final class ClusterOperations {
                                 sealed.paddingBytes(),
                                 sealed.cleanableBytes() + sealed.packableBytes(),
                                 use.dueBytes()),
-                        use.largestLogs()))
+                        use.largestLogs(),
+                        use.recovery()))
                 .orElse(null);
     }
 

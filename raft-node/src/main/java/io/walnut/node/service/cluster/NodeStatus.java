@@ -1,5 +1,6 @@
 package io.walnut.node.service.cluster;
 
+import io.walnut.node.raft.clean.SpaceUse;
 import io.walnut.wal.logs.machine.LargestLogs;
 import java.util.List;
 import java.util.function.Predicate;
@@ -42,7 +43,8 @@ public record NodeStatus(
             long freeBytes,
             String oldestLog,
             SealedSpace sealed,
-            List<LargestLogs.LocalSize> largestLogs) {}
+            List<LargestLogs.LocalSize> largestLogs,
+            SpaceUse.ForRecovery recovery) {}
 
     /** What the sealed segments hold, as the message {@code DiskUse} describes it. */
     public record SealedSpace(
@@ -85,7 +87,8 @@ public record NodeStatus(
                         disk.sealed,
                         disk.largestLogs.stream()
                                 .filter(log -> visible.test(log.log()))
-                                .toList()),
+                                .toList(),
+                        disk.recovery),
                 members);
     }
 }

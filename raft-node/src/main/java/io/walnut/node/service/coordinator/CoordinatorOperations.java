@@ -47,9 +47,14 @@ public final class CoordinatorOperations {
                 .thenApply(fenced -> new CoordinatorLog(replica, leader, config, fenced, epoch));
     }
 
-    /** Returns a number that changes after a log has been created or deleted. */
+    /** Returns a number that changes after a log has been created, deleted, brought back or purged. */
     public long catalogVersion() {
         return replica.logs().catalogVersion();
+    }
+
+    /** Returns whether the log or the topic with an id is deleted, but can be brought back. */
+    public boolean isRecoverable(long logId) {
+        return replica.deletedLogs().isRecoverable(logId);
     }
 
     /** Returns the cursors of a log as this node knows them. */

@@ -290,8 +290,7 @@ public final class LogCatalog {
     }
 
     public void delete(CallContext call, LogSeries series) throws ServiceException {
-        LogInfo _ =
-                change(call, ServiceOperation.DELETE, series, 0, () -> leader.change(new Command.DeleteSeries(series)));
+        LogInfo _ = change(call, ServiceOperation.DELETE, series, 0, () -> removals.delete(call, series));
     }
 
     /** Removes the records of one log below an offset. */

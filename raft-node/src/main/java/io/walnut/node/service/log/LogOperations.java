@@ -288,15 +288,10 @@ public final class LogOperations {
     /** Deletes a log. Of several partitions of a topic, only the last can be deleted, and only with {@code force}. */
     public void delete(CallContext call, String name, long logId, boolean force) throws ServiceException {
         LogInfo _ = calls.run(call, ServiceOperation.DELETE, name, () -> {
-            LogInfo log = replica.find(name)
-                    .filter(found -> logId == Command.ANY_LOG || found.id() == logId)
-                    .orElse(null);
-            if (log != null) {
-                leader.requireLeader();
-                guard.checkDeletion(call.caller(), name, force);
-                removals.prepare(call, name, Map.of(log.id(), log.endOffset()));
-            }
-            return change(call, name, new Command.Delete(name, logId));
+            ArgumentChecks.checkLogName(name);
+            LogInfo log = lookup.atLeader(call, name, logId);
+            guard.checkDeletion(call.caller(), name, force);
+            return wait.forChange(call, removals.delete(call, log));
         });
     }
 

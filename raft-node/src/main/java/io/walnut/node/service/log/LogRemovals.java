@@ -3,9 +3,12 @@ package io.walnut.node.service.log;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import java.io.IOException;
@@ -13,11 +16,13 @@ import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
-/** Submits trims, after marking the values that they would uncover in a compacted topic. Used at the leader. Thread-safe. */
+/** Submits trims and deletions, after marking the values that they would uncover in a compacted topic. Used at the leader. Thread-safe. */
 record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
     CompletableFuture<LogInfo> trim(CallContext call, LogInfo log, long beforeOffset) throws ServiceException {
         prepare(call, log.name(), Map.of(log.id(), beforeOffset));
@@ -42,7 +47,46 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
                 series, offsets.stream().map(LogOffset::offset).toList()));
     }
 
-    void prepare(CallContext call, String name, Map<Long, Long> trims) throws ServiceException {
+    /** Deletes a single log, or the last partition of a topic. */
+    CompletableFuture<LogInfo> delete(CallContext call, LogInfo log) throws ServiceException {
+        var series = new LogSeries(log.name(), log.id(), 0);
+        if (replica.trims().topicOf(log.id()).isPresent()) {
+            prepare(call, log.name(), Map.of(log.id(), log.endOffset()));
+            return leader.change(new Command.SoftDelete(leader.nowMs(), series, log.endOffset()));
+        }
+        return leader.change(
+                isRecoverable(series)
+                        ? new Command.SoftDelete(leader.nowMs(), series, Command.ANY_OFFSET)
+                        : new Command.Delete(log.name(), log.id()));
+    }
+
+    CompletableFuture<LogInfo> delete(CallContext call, LogSeries series) throws ServiceException {
+        Optional<LogInfo> single =
+                replica.find(series.name()).filter(log -> series.count() == 0 && log.id() == series.firstLogId());
+        if (single.isPresent()) {
+            return delete(call, single.get());
+        }
+        return leader.change(
+                isRecoverable(series)
+                        ? new Command.SoftDelete(leader.nowMs(), series, Command.ANY_OFFSET)
+                        : new Command.DeleteSeries(series));
+    }
+
+    /** The logs of the Kafka port and of an unfinished restore are of no use without the program that has written them. */
+    private boolean isRecoverable(LogSeries series) {
+        String first = series.logName(0);
+        return replica.stateVersion() >= StateVersion.SOFT_DELETES
+                && !first.startsWith(ServiceOperation.INTERNAL_PREFIX)
+                && !first.startsWith(LogName.RESTORE_PREFIX)
+                && !leader.isFull()
+                && leader.keepDeletedMs(IntStream.range(0, Math.max(1, series.count()))
+                                .mapToObj(number -> replica.find(series.logName(number)))
+                                .flatMap(Optional::stream)
+                                .anyMatch(log -> !replica.archived(log.id()).isEmpty()))
+                        > 0;
+    }
+
+    private void prepare(CallContext call, String name, Map<Long, Long> trims) throws ServiceException {
         Duration patience = Duration.ofNanos(
                 waits.lookupDeadlineNanos(call) - replica.environment().nanoTime());
         try {

@@ -4,6 +4,7 @@ import io.walnut.node.security.Caller;
 import io.walnut.node.security.Permission;
 import io.walnut.node.service.call.CallRunner;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceInternal;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.LogSeries;
@@ -86,6 +87,17 @@ public final class PartitionGuard {
                         + "'; ask an admin to do it");
             }
         }
+    }
+
+    /** Submits a command that gives a name to a single log, or to the partitions of a topic, under the rules for creating them. */
+    @ServiceInternal
+    public <T> CompletableFuture<T> publish(
+            Caller caller, LogSeries series, CallRunner.Work<CompletableFuture<T>> submit) throws ServiceException {
+        if (series.count() == 0) {
+            return createLog(caller, series.name(), submit);
+        }
+        checkNewPartitions(series.name(), 0, series.count());
+        return createSeries(series.name(), submit);
     }
 
     /** Submits the creation of a series. The state itself refuses that if a log has its name. */

@@ -75,8 +75,13 @@ public final class FreeSpaceGuard {
             case Command.Transaction transaction
             when transaction.settlements().isEmpty()
                     && transaction.moves().stream().allMatch(move -> move.offset() == Command.NO_CURSOR) -> true;
-            case Command.CreateSeries _, Command.GrowSeries _, Command.JoinTransaction _, Command.SkipOffsets _ ->
-                false;
+            case Command.CreateSeries _,
+                    Command.GrowSeries _,
+                    Command.JoinTransaction _,
+                    Command.SkipOffsets _,
+                    Command.Import _,
+                    Command.ImportState _,
+                    Command.ImportKeys _ -> false;
             case Command.Lease lease when lease.durationMs() == 0 -> true;
             case Command.OpenProducer producer when producer.remove() -> true;
             default -> takeFromReserve(command.encode().remaining());

@@ -42,6 +42,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     private final FreeSpaceGuard freeSpace;
     private final HeapGuard heap;
     private final LockRenewal locks;
+    private final DeletedLogExpiry deleted;
     private final StateUpgrade upgrade;
     private final UpgradeFinalizer finalizer;
 
@@ -64,12 +65,27 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
         this.heap =
                 new HeapGuard(group.logs().pages()::state, config, heapBytes, metrics.heapRefused, group.environment());
         this.locks = new LockRenewal(group, this, replica, config.append().timeout());
+        this.deleted = new DeletedLogExpiry(group, freeSpace, heap, config);
         this.upgrade = new StateUpgrade(group, this, nodeId);
         this.finalizer = new UpgradeFinalizer(group, this, upgrade, config);
     }
 
     public UpgradeFinalizer finalizer() {
         return finalizer;
+    }
+
+    public DeletedLogExpiry deleted() {
+        return deleted;
+    }
+
+    @Override
+    public long keepDeletedMs(boolean hasArchived) {
+        return deleted.keepMs(hasArchived);
+    }
+
+    @Override
+    public boolean isFull() {
+        return deleted.isFull();
     }
 
     public LockRenewal locks() {

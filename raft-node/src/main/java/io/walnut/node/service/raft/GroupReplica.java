@@ -23,6 +23,7 @@ import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.Backlogs;
 import io.walnut.wal.logs.machine.Batches;
+import io.walnut.wal.logs.machine.DeletedLogs;
 import io.walnut.wal.logs.machine.Keys;
 import io.walnut.wal.logs.machine.KnownProducers;
 import io.walnut.wal.logs.machine.LogStateMachine;
@@ -256,8 +257,13 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
         return trims;
     }
 
+    @Override
+    public DeletedLogs deletedLogs() {
+        return pages.state().deletedLogs();
+    }
+
     public HiddenValues hiddenValues() {
-        return new HiddenValues(pages::state, keys, group.environment());
+        return new HiddenValues(pages, keys, group.environment());
     }
 
     @Override

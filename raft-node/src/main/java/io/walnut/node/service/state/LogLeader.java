@@ -32,6 +32,12 @@ public interface LogLeader {
      */
     void requireStateVersion(int version) throws ServiceException;
 
+    /** Returns how long a deletion can be undone, unless space runs short. */
+    long keepDeletedMs(boolean hasArchived);
+
+    /** Returns whether a disk or a heap is so full that a deletion must be final at once. */
+    boolean isFull();
+
     /** Refuses the settings of a log if this node lacks the configuration to enforce them. */
     void checkConfigured(Map<Setting, Long> settings) throws ServiceException;
 

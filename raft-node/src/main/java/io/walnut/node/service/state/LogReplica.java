@@ -13,6 +13,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.machine.Backlogs;
+import io.walnut.wal.logs.machine.DeletedLogs;
 import io.walnut.wal.logs.machine.Keys;
 import io.walnut.wal.logs.machine.KnownProducers;
 import io.walnut.wal.logs.machine.LogStateMachine;
@@ -102,6 +103,8 @@ public interface LogReplica {
     Queues queues();
 
     TopicTable topics();
+
+    DeletedLogs deletedLogs();
 
     /** Returns the number of records between the start and the end of a log that compactions and aborts have removed. */
     long compactedRecords(long logId);

@@ -10,6 +10,7 @@ const LISTED = 50;
 const ROWS = 25;
 
 const getList = latestOnly();
+const getDeleted = latestOnly();
 const getDetails = latestOnly();
 const getRecords = latestOnly();
 
@@ -33,7 +34,7 @@ export async function refreshLogs(session, name) {
   show($('logs-note'), reason);
   if (reason) return;
   if (name !== open?.name) choose(name);
-  await Promise.all([refreshList(), name && refreshLog()]);
+  await Promise.all([refreshList(), refreshDeleted(), name && refreshLog()]);
 }
 
 function choose(name) {
@@ -68,6 +69,16 @@ async function refreshList() {
     : page.next !== undefined ? 'No match so far. The next page searches on.'
     : $('search').value ? 'No log has that in its name.'
     : ['No logs yet. Create one with ', h('code', {}, 'walnut log create NAME'), '.']);
+}
+
+async function refreshDeleted() {
+  const answer = await getDeleted('deleted', {limit: LISTED});
+  if (!answer || answer.error) return;
+  const time = ms => new Date(ms).toLocaleString('en-GB');
+  show($('deleted-logs'), answer.deleted.length > 0 && h('details', {},
+    h('summary', {}, `Deleted (${answer.deleted.length}${answer.next_after_id ? ' or more' : ''})`),
+    facts(answer.deleted.map(log => [visible(log.name), `${count(log.record_count, 'record')}, kept until ${time(log.kept_until_ms)}`])),
+    h('p', {class: 'muted'}, 'To bring one back, run ', h('code', {}, 'walnut log undelete NAME'), '.')));
 }
 
 async function refreshLog() {

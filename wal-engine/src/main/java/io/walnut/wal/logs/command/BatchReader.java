@@ -87,6 +87,7 @@ public final class BatchReader {
             return switch (Command.decode(command)) {
                 case Command.Append append -> append.items();
                 case Command.Transaction transaction -> transaction.items();
+                case Command.Import batches -> batches.items();
                 case Command.ChangePages pages ->
                     pages.changes().stream()
                             .map(change ->

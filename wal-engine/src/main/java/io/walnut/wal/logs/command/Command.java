@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.command;
 
+import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
@@ -465,6 +466,70 @@ public sealed interface Command {
     /** Notes that the values at these offsets of a partition have been replaced by records in other partitions. They stay in the log. */
     record Supersede(long logId, OffsetRanges offsets) implements Command {}
 
+    /**
+     * Deletes a log, or all logs of a series, so that {@link Undelete} can bring them back until a {@link Purge}.
+     *
+     * @param expectedEnd where a single log must end, or {@link #ANY_OFFSET}
+     */
+    record SoftDelete(long timestampMs, LogSeries series, long expectedEnd) implements Command {}
+
+    /** Brings back the log or the topic with an id, under a name that is free. */
+    record Undelete(long id, String name) implements Command {}
+
+    /**
+     * Makes the deletions of the logs and topics with these ids final.
+     *
+     * @param deletedUpToMs spares those that have been deleted again after this time
+     */
+    record Purge(long deletedUpToMs, List<Long> ids) implements Command {
+        public Purge {
+            ids = List.copyOf(ids);
+        }
+    }
+
+    /** Stores a mark in place of the older ones of its location. One that has only begun leaves the last stored backup's mark. */
+    record MarkBackup(BackupMark mark) implements Command {}
+
+    /**
+     * Appends batches with their original times, all or none. Each goes to its expected offset, which may leave a gap. Its log must end at
+     * its sequence, and have exactly its writer epoch.
+     *
+     * @param appendedMs one for each item
+     */
+    record Import(long timestampMs, List<AppendItem> items, List<Long> appendedMs) implements Command {
+        public Import {
+            items = List.copyOf(items);
+            appendedMs = List.copyOf(appendedMs);
+            if (items.size() != appendedMs.size()
+                    || items.stream()
+                            .anyMatch(item -> item.producerId() != 0
+                                    || item.transactional()
+                                    || item.expectedOffset() < item.sequence()
+                                    || item.expectedOffset() > SkipOffsets.MAX_OFFSET)) {
+                throw new IllegalArgumentException(
+                        "an import needs a time and an offset for each batch, and no producer");
+            }
+        }
+    }
+
+    /** Writes a part of the state that a log gets from {@link FinishRestore}, and discards what followed that position. */
+    record ImportState(long logId, int position, ByteBuffer bytes) implements Command {}
+
+    /** Adds idempotency keys that are in use. Their times are visible ones. Rejected while many others wait to be stored. */
+    record ImportKeys(List<FirstAppend> keys) implements Command {
+        public ImportKeys {
+            keys = List.copyOf(keys);
+        }
+    }
+
+    /**
+     * Gives the logs of a series the states of their {@link ImportState} commands, and another name. They replace logs of that name that
+     * have never had a record.
+     *
+     * @param single whether the series has one log, which becomes the log {@code name}
+     */
+    record FinishRestore(LogSeries series, String name, boolean single) implements Command {}
+
     private static List<Long> oneForEach(LogSeries series, List<Long> offsets) {
         if ((!offsets.isEmpty() && offsets.size() != series.count())
                 || offsets.stream().anyMatch(offset -> offset < 0)) {
@@ -612,6 +677,9 @@ public sealed interface Command {
                 StateVersion.LOCK_RENEWAL;
             case UseQueues _ -> StateVersion.QUEUES;
             case DeclareTopic _, FenceTopic _, ConfigureTopicQueue _, MoveTopicCursor _ -> StateVersion.STORED_TOPICS;
+            case SoftDelete _, Undelete _, Purge _ -> StateVersion.SOFT_DELETES;
+            case Import _, ImportState _, ImportKeys _, FinishRestore _ -> StateVersion.WHOLE_RESTORES;
+            case MarkBackup _ -> StateVersion.BACKUP_MARKS;
             case TrimSeries _, Supersede _ -> StateVersion.SUPERSEDED_VALUES;
             case Retain retain when retain.hasExactOffsets() -> StateVersion.SUPERSEDED_VALUES;
             case Append append when AppendItem.needTopics(append.items()) -> StateVersion.STORED_TOPICS;

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.command;
 
+import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.Bytes;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
@@ -94,6 +95,14 @@ import java.util.TreeMap;
  *  retain         | 1 | 58 | timestamp i64 | logs u32 | (log id u64 | before offset i64 | cutoff i64 | bytes i64 | exact offset i64) ... |
  *  trim series    | 1 | 59 | series | offsets u32 | offset i64 ... |
  *  supersede      | 1 | 60 | log id u64 | ranges u32 | (from i64 | to i64) ... |
+ *  soft delete    | 1 | 61 | timestamp i64 | series | expected end i64 |
+ *  undelete       | 1 | 62 | log id u64 | name |
+ *  purge          | 1 | 63 | deleted up to i64 | logs u32 | log id u64 ... |
+ *  mark backup    | 1 | 64 | location i64 | index i64 | fingerprint i64 | keep until i64 |
+ *  import         | 1 | 65 | timestamp i64 | items u32 | flagged item ... | times u32 | append time i64 ... |
+ *  import state   | 1 | 66 | log id u64 | position i32 | length u32 | length bytes |
+ *  import keys    | 1 | 67 | keys i64 | (id 16 bytes | content hash i64 | offset i64 | timestamp i64 | expires i64) ... |
+ *  finish restore | 1 | 68 | series | name | single u8 |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -217,6 +226,39 @@ final class CommandCodec {
                 new FieldWriter(59).series(series).ids(offsets).finish();
             case Command.Supersede(long logId, OffsetRanges offsets) ->
                 new FieldWriter(60).i64(logId).ranges(offsets).finish();
+            case Command.SoftDelete(long timestampMs, LogSeries series, long expectedEnd) ->
+                new FieldWriter(61)
+                        .i64(timestampMs)
+                        .series(series)
+                        .i64(expectedEnd)
+                        .finish();
+            case Command.Undelete(long id, String name) ->
+                new FieldWriter(62).i64(id).text(name).finish();
+            case Command.Purge(long deletedUpToMs, List<Long> ids) ->
+                new FieldWriter(63).i64(deletedUpToMs).ids(ids).finish();
+            case Command.MarkBackup(BackupMark mark) ->
+                new FieldWriter(64)
+                        .i64(mark.location())
+                        .i64(mark.index())
+                        .i64(mark.fingerprint())
+                        .i64(mark.keepUntilMs())
+                        .finish();
+            case Command.Import batches -> importOf(batches);
+            case Command.ImportState(long logId, int position, ByteBuffer bytes) ->
+                allocate(66, 8 + 4 + 4 + bytes.remaining())
+                        .putLong(logId)
+                        .putInt(position)
+                        .putInt(bytes.remaining())
+                        .put(bytes.duplicate())
+                        .flip();
+            case Command.ImportKeys(List<FirstAppend> keys) -> {
+                ByteBuffer target =
+                        allocate(67, 8 + FirstAppend.BYTES * keys.size()).putLong(keys.size());
+                keys.forEach(first -> first.writeFields(first.id().writeTo(target)));
+                yield target.flip();
+            }
+            case Command.FinishRestore(LogSeries series, String name, boolean single) ->
+                new FieldWriter(68).series(series).text(name).flag(single).finish();
             case Command.InitTransactions init -> {
                 ProducerEpoch expected = init.expected();
                 FieldWriter fields = new FieldWriter(28)
@@ -368,6 +410,20 @@ final class CommandCodec {
             }
         }
         return fields.finish();
+    }
+
+    private static ByteBuffer importOf(Command.Import batches) {
+        List<AppendItem> items = batches.items();
+        ByteBuffer target = allocate(65, Math.addExact(8 + 4 + 4 + 8 * items.size(), size(items, ItemPrefix.FLAGS)))
+                .putLong(batches.timestampMs())
+                .putInt(items.size());
+        for (AppendItem item : items) {
+            putFields(target, item, ItemPrefix.FLAGS);
+            target.put(item.bytes().duplicate());
+        }
+        target.putInt(items.size());
+        batches.appendedMs().forEach(target::putLong);
+        return target.flip();
     }
 
     private static ByteBuffer pages(List<PageChange> changes) {

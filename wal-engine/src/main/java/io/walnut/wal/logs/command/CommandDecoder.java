@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.command;
 
 import io.walnut.wal.logs.AccessTable;
+import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.Bytes;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
@@ -222,6 +223,15 @@ final class CommandDecoder {
                         first, series(bytes.i64(), bytes, 1), bytes.string(), ids(bytes), flag(bytes));
             case 59 -> new Command.TrimSeries(series(first, bytes, 1), ids(bytes));
             case 60 -> new Command.Supersede(first, ranges(bytes));
+            case 61 -> new Command.SoftDelete(first, series(bytes.i64(), bytes, 0), bytes.i64());
+            case 62 -> new Command.Undelete(first, bytes.string());
+            case 63 -> new Command.Purge(first, ids(bytes));
+            case 64 -> new Command.MarkBackup(new BackupMark(first, bytes.i64(), bytes.i64(), bytes.i64()));
+            case 65 -> new Command.Import(first, items(bytes, ItemPrefix.FLAGS, 1), ids(bytes));
+            case 66 ->
+                new Command.ImportState(first, within("the position", bytes.i32(), 0, Integer.MAX_VALUE), bytes.view());
+            case 67 -> importedKeys(first, bytes);
+            case 68 -> new Command.FinishRestore(series(first, bytes, 1), bytes.string(), flag(bytes));
             default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };
     }
@@ -237,6 +247,19 @@ final class CommandDecoder {
             throw new MalformedException("retain command: kind 58 without an exact offset, expected kind 20");
         }
         return retain;
+    }
+
+    private static Command importedKeys(long count, Bytes bytes) throws MalformedException {
+        List<FirstAppend> keys = new ArrayList<>();
+        for (long left = count; left != 0; left--) {
+            FirstAppend first = FirstAppend.readFields(new KeyHash(bytes.i64(), bytes.i64()), bytes);
+            if (first.timestampMs() < 0 || first.expiresMs() <= first.timestampMs()) {
+                throw new MalformedException(
+                        "command: an idempotency key of " + first.timestampMs() + " expires at " + first.expiresMs());
+            }
+            keys.add(first);
+        }
+        return new Command.ImportKeys(keys);
     }
 
     private static Command access(long count, Bytes bytes) throws MalformedException {

@@ -40,4 +40,10 @@ public record KeyHash(long high, long low) implements Comparable<KeyHash> {
     public int compareTo(KeyHash other) {
         return high != other.high ? Long.compare(high, other.high) : Long.compare(low, other.low);
     }
+
+    /** Returns the id that an idempotency key with this id has in the logs of a restore, whose first log has the id {@code scope}. */
+    public KeyHash restoredInto(long scope) {
+        return of(
+                writeTo(ByteBuffer.allocate(Long.BYTES + BYTES).putLong(scope)).flip());
+    }
 }

@@ -2,6 +2,7 @@ package io.walnut.wal.logs.image;
 
 import static io.walnut.wal.logs.Varint.putVarint;
 
+import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.Bytes;
 import io.walnut.wal.logs.LogDetails;
@@ -25,9 +26,11 @@ import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.index.FiledBatches;
 import io.walnut.wal.logs.index.IndexFile;
 import io.walnut.wal.logs.state.CursorState;
+import io.walnut.wal.logs.state.Deletion;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.PackTable;
 import io.walnut.wal.logs.state.ProducerCodec;
+import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -48,7 +51,8 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | rewinds | files | layers | entries i32 | entry ...
  *  | from version 4: ids v | transactional id ... | packs | length v | {@code KeyState}
- *  | from version 5: access entries v | (key u16 + UTF-8 | value u16 + UTF-8) ... | crc32c u32 over all before
+ *  | from version 5: access entries v | (key u16 + UTF-8 | value u16 + UTF-8) ...
+ *  | from version 6: backup marks v | (location i64 | index i64 | fingerprint i64 | keep until i64) ... | crc32c u32 over all before
  *
  *  rewinds   count i32 | (from i64 | to i64) ...
  *  files     end LSN i64 | count i32 | (from LSN i64 | to LSN i64 | id i64 | blocks i32 | batches i64 | dead i64) ...
@@ -56,7 +60,8 @@ import org.jspecify.annotations.Nullable;
  *  entry     log, or for a log that was deleted since the top layer: id v | u16 = 0
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
  *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
- *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged, 16 queues, 32 topic, 64 superseded
+ *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged, 16 queues, 32 topic, 64 superseded,
+ *              128 soft-deleted, 256 key scopes, 512 imported state
  *            | if deleted: since + 1 v
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
@@ -66,6 +71,9 @@ import org.jspecify.annotations.Nullable;
  *            | if queues are flagged: see {@link ImageQueues}
  *            | if a topic is flagged: see {@link ImageTopic}
  *            | if superseded values are flagged: ranges as in the policy
+ *            | if soft-deleted: timestamp v | first log id v | partitions v
+ *            | if key scopes are flagged: count v | log id v ...
+ *            | if an imported state is flagged: length v | a log without batches
  *  packs     see {@link ImagePacks}
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
@@ -116,7 +124,10 @@ public final class Image {
     static final int QUEUES = 16;
     static final int TOPIC = 32;
     static final int SUPERSEDED = 64;
-    static final int KNOWN_FURTHER_FLAGS = 2 * SUPERSEDED - 1;
+    static final int SOFT_DELETED = 128;
+    static final int KEY_SCOPES = 256;
+    static final int IMPORTED_STATE = 512;
+    static final int KNOWN_FURTHER_FLAGS = 2 * IMPORTED_STATE - 1;
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -146,7 +157,11 @@ public final class Image {
     /** The parts of an image behind the logs. */
     @SuppressWarnings("ArrayRecordComponent") // never compared
     public record Tables(
-            List<TransactionInfo> transactions, PackTable.Saved packs, byte[] keys, SortedMap<String, String> access) {}
+            List<TransactionInfo> transactions,
+            PackTable.Saved packs,
+            byte[] keys,
+            SortedMap<String, String> access,
+            List<BackupMark> backups) {}
 
     /** @param log a copy without pending removals, or null if the log has been deleted */
     record Entry(long id, @Nullable LogState log) {}
@@ -211,10 +226,30 @@ public final class Image {
                 putText(out, entry.getValue());
             }
         }
+        if (version > StateVersion.BACKUP_MARKS) {
+            putVarint(out, tables.backups.size());
+            for (BackupMark mark : tables.backups) {
+                out.writeLong(mark.location());
+                out.writeLong(mark.index());
+                out.writeLong(mark.fingerprint());
+                out.writeLong(mark.keepUntilMs());
+            }
+        }
         out.flush(); // the checksum only includes bytes that have left the buffer
         out.writeInt((int) crc.getValue());
         out.flush();
         return entryBytes;
+    }
+
+    /** Encodes one log, for {@link Command.ImportState}. */
+    public static byte[] encode(LogState log) {
+        var bytes = new ByteArrayOutputStream();
+        try {
+            write(new DataOutputStream(bytes), log, LAYER_VERSION);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return bytes.toByteArray();
     }
 
     /** Writes the content of a layer, which is only the entries. Its file has the checksums. */
@@ -253,13 +288,16 @@ public final class Image {
         boolean archive = log.policy().archives() || !log.archived().isEmpty();
         List<DeleteHolds.Hold> holds = log.compaction().holds().list();
         boolean paged = log.archived().list().stream().anyMatch(PagedExtents.class::isInstance);
+        Deletion deletion = log.deletion();
         int further = (paged ? PAGED : 0)
                 | (log.queues().isEmpty() ? 0 : QUEUES)
                 | (log.topic().equals(TopicState.SINGLE) ? 0 : TOPIC)
                 | (holds.isEmpty() ? 0 : HOLDS)
                 | (log.superseded().size() == 0 ? 0 : SUPERSEDED)
                 | (log.endWasHidden() ? END_WAS_HIDDEN : 0)
-                | (log.deleted ? DELETED : 0);
+                | (log.keyScopes().isEmpty() ? 0 : KEY_SCOPES)
+                | (log.importedState().length == 0 ? 0 : IMPORTED_STATE)
+                | (deletion != null ? SOFT_DELETED : log.deleted ? DELETED : 0);
         putVarint(out, info.id());
         putText(out, info.name());
         putVarint(out, info.createdMs());
@@ -277,7 +315,7 @@ public final class Image {
         if (further != 0) {
             putVarint(out, further);
         }
-        if (log.deleted) {
+        if ((further & DELETED) != 0) {
             putVarint(out, log.deletedMs() + 1);
         }
         putVarint(out, log.batchesInHeap());
@@ -344,6 +382,21 @@ public final class Image {
         }
         if ((further & SUPERSEDED) != 0) {
             putRanges(out, log.superseded());
+        }
+        if (deletion != null) {
+            putVarint(out, deletion.timestampMs());
+            putVarint(out, deletion.id());
+            putVarint(out, deletion.partitions());
+        }
+        if ((further & KEY_SCOPES) != 0) {
+            putVarint(out, log.keyScopes().size());
+            for (long scope : log.keyScopes()) {
+                putVarint(out, scope);
+            }
+        }
+        if ((further & IMPORTED_STATE) != 0) {
+            putVarint(out, log.importedState().length);
+            out.write(log.importedState());
         }
     }
 

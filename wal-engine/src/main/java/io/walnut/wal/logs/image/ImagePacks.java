@@ -33,7 +33,7 @@ public final class ImagePacks {
     /** Returns all packs of an image, oldest first, including the unused ones that wait for their deletion. Loads no logs into the heap. */
     public static List<PackUsage> read(InputStream image) throws IOException, MalformedException {
         List<PackTable.Saved> found = new ArrayList<>();
-        var _ = ImageReader.read(image, _ -> {}, found::add, _ -> {}, _ -> {}, (_, _) -> {});
+        var _ = ImageReader.read(image, _ -> {}, found::add, _ -> {}, _ -> {}, _ -> {}, (_, _) -> {});
         return found.isEmpty() ? List.of() : found.getFirst().packs();
     }
 

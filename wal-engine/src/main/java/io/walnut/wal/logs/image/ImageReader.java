@@ -8,6 +8,7 @@ import static io.walnut.wal.logs.image.Image.POLICY;
 import static io.walnut.wal.logs.image.Image.SEALED;
 import static io.walnut.wal.logs.image.Image.VERSION;
 
+import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.ImageInput;
 import io.walnut.wal.logs.LogDetails;
@@ -36,10 +37,12 @@ import io.walnut.wal.logs.image.Image.Header;
 import io.walnut.wal.logs.index.FiledBatches;
 import io.walnut.wal.logs.index.IndexFile;
 import io.walnut.wal.logs.state.CursorState;
+import io.walnut.wal.logs.state.Deletion;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.PackTable;
 import io.walnut.wal.logs.state.ProducerCodec;
 import io.walnut.wal.logs.state.Producers;
+import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -55,6 +58,8 @@ import org.jspecify.annotations.Nullable;
 public final class ImageReader {
     /** Four times what the state of keys can need. */
     private static final int MAX_KEYS_BYTES = 8 << 20;
+
+    private static final int PART_BYTES = 1 << 16;
 
     private ImageReader() {}
 
@@ -76,6 +81,7 @@ public final class ImageReader {
             Consumer<PackTable.Saved> packs,
             KeysTaker keys,
             Consumer<Map<String, String>> access,
+            Consumer<BackupMark> backups,
             Taker logs)
             throws IOException, MalformedException {
         ImageInput in = new ImageInput(source);
@@ -104,6 +110,9 @@ public final class ImageReader {
                 access.accept(Map.of(
                         new String(in.text(), StandardCharsets.UTF_8), new String(in.text(), StandardCharsets.UTF_8)));
             }
+            for (long left = version > StateVersion.BACKUP_MARKS ? in.varint() : 0; left != 0; left--) {
+                backups.accept(new BackupMark(in.i64(), in.i64(), in.i64(), in.i64()));
+            }
             int computed = in.checksum();
             int stored = in.i32();
             if (computed != stored) {
@@ -116,6 +125,27 @@ public final class ImageReader {
         } catch (EOFException e) {
             throw new MalformedException("image: truncated");
         }
+    }
+
+    /** Decodes what {@link Image#encode} has returned. */
+    public static LogState decode(byte[] log) throws MalformedException {
+        var in = new ImageInput(log);
+        try {
+            LogState decoded = readLog(in, Image.LAYER_VERSION, in.varint(), in.text());
+            if (!in.atEnd()) {
+                throw new MalformedException("the state of a log has extra bytes");
+            }
+            return decoded;
+        } catch (IOException e) {
+            throw new MalformedException("the state of a log is incomplete");
+        }
+    }
+
+    /** Returns the marks of backups in an image. Loads no logs into the heap. */
+    public static List<BackupMark> backupMarks(InputStream image) throws IOException, MalformedException {
+        List<BackupMark> marks = new ArrayList<>();
+        Header _ = read(image, _ -> {}, _ -> {}, _ -> {}, _ -> {}, marks::add, (_, _) -> {});
+        return marks;
     }
 
     /** Reads the content of a layer. */
@@ -279,7 +309,7 @@ public final class ImageReader {
             log.restoreFiled(new FiledBatches(firstLsn, in.varint(), in.varint(), List.of()), lastLsn);
         }
         Producers producers = ProducerCodec.read(in, id, version);
-        LogInfo info = new LogInfo(id, name, start, end, (flags & SEALED) != 0, log.createdMs, lastAppend);
+        LogInfo info = new LogInfo(id, name, start, end, (flags & SEALED) != 0, log.createdMs(), lastAppend);
         Map<String, CursorState> cursors = new TreeMap<>();
         log.restore(
                 (flags & EXTRAS) != 0
@@ -323,10 +353,33 @@ public final class ImageReader {
         if ((further & Image.SUPERSEDED) != 0) {
             log.supersede(readRanges(in));
         }
+        readRecovery(in, log, further);
         if ((further & Image.END_WAS_HIDDEN) != 0) {
             log.markEndAsHidden();
         }
         return log;
+    }
+
+    private static void readRecovery(ImageInput in, LogState log, long further) throws IOException, MalformedException {
+        if ((further & Image.SOFT_DELETED) != 0) {
+            log.setDeletion(new Deletion(in.varint(), in.varint(), (int) in.varint()));
+        }
+        if ((further & Image.KEY_SCOPES) != 0) {
+            List<Long> scopes = new ArrayList<>();
+            for (long left = in.varint(); left != 0; left--) {
+                scopes.add(in.varint());
+            }
+            log.setKeyScopes(scopes);
+        }
+        if ((further & Image.IMPORTED_STATE) != 0) {
+            var state = new ByteArrayOutputStream();
+            for (long left = in.varint();
+                    left > 0;
+                    left -= PART_BYTES) { // a wrong length must not be allocated at once
+                state.writeBytes(in.array((int) Math.min(left, PART_BYTES)));
+            }
+            log.setImportedState(state.toByteArray());
+        }
     }
 
     private static void readArchived(ImageInput in, LogState log, boolean paged)

@@ -65,8 +65,10 @@ public final class ArchiveIndex {
         table.add(archive.pack());
         changes.put(archive.pack().id(), (long) -archive.pack().bytes());
         for (Extent extent : archive.extents()) {
-            LogState log = state.byId.forChange(extent.logId());
-            if (log != null && log.accepts(extent)) {
+            LogState log = state.byId.recoverableForChange(extent.logId());
+            if (log != null
+                    && log.accepts(extent)
+                    && (!log.deleted || extent.toOffset() <= log.archived().endOffset())) {
                 long start = log.startOffset();
                 changes.merge(extent.pack(), extent.liveLength(start), Long::sum);
                 pages.release(
@@ -167,6 +169,12 @@ public final class ArchiveIndex {
     /** Returns the archived part of a log; none if the log does not exist. */
     public Extents extents(long logId) {
         LogState log = state.byId.get(logId);
+        return log == null ? Extents.NONE : log.archived();
+    }
+
+    /** Like {@link #extents}, but also for a log whose deletion can be undone. */
+    public Extents keptExtents(long logId) {
+        LogState log = state.byId.recoverable(logId);
         return log == null ? Extents.NONE : log.archived();
     }
 

@@ -88,7 +88,7 @@ final class ArchivePages {
         PagedExtents whole = split.whole();
         long start = Long.MAX_VALUE;
         if (!takeDropped(whole)) {
-            LogState log = state.byId.forChange(whole.logId());
+            LogState log = state.byId.recoverableForChange(whole.logId());
             if (log == null
                     || !log.archived()
                             .overlapping(whole.fromOffset(), whole.toOffset())

@@ -55,6 +55,12 @@ public final class Batches {
         return state.read(logId, log -> new RecordTimeSearch(log, state.rewinds(), 0, toOffset).highest());
     }
 
+    /** Returns the first batch that {@link #locate} would, with its stored time. Unlike visible times, those never change. */
+    public Optional<BatchLocation> firstStored(long logId, long offset) {
+        return state.read(logId, log -> log.from(offset, 1))
+                .flatMap(found -> found.stream().findFirst());
+    }
+
     /** A log, some of its batches and its compacted ranges, all at the same moment. */
     public record Span(LogInfo log, List<BatchLocation> batches, Compaction compaction) {}
 
@@ -64,6 +70,14 @@ public final class Batches {
             Rewinds current = state.rewinds();
             return new Span(current.visible(log.info()), current.visible(log.from(offset, limit)), log.compaction());
         });
+    }
+
+    /** Returns a log without its batches, also if it is deleted and can be brought back. */
+    public Optional<Span> keptSpan(long logId) {
+        return state.read(
+                logId,
+                state.byId::recoverable,
+                log -> new Span(state.rewinds().visible(log.info()), List.of(), log.compaction()));
     }
 
     /**

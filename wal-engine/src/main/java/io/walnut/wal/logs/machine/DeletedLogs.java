@@ -1,23 +1,45 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.RecoverableLog;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.archive.PackUsage;
+import io.walnut.wal.logs.check.Violations;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.state.Deletion;
 import io.walnut.wal.logs.state.LogState;
+import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The deleted logs that had archived records. A replay cannot bring such a log back, because archiving has removed its entries. It
- * therefore stays in the images, with its local batches, for as long as unused packs do. Commands and readers do not find it.
+ * The deleted logs that the state still has. Commands and readers do not find them. The applying thread makes changes, and any thread may read.
  *
- * <p>Its extents count as dead. Their packs still outlive it, because no sweep finds them unused before one has found the log deleted.
- * The applying thread makes changes, and any thread may read.
+ * <p>After a {@link Command.SoftDelete}, a log keeps all that it has, and its open transactions end as they would have.
+ *
+ * <p>After any other deletion, a log stays only if it has archived records. A replay cannot bring such a log back, because archiving has removed
+ * its entries. It therefore stays in the images, with its local batches, for as long as unused packs do. Its extents count as dead. Their packs
+ * still outlive it, because no sweep finds them unused before one has found the log deleted.
  */
 public final class DeletedLogs {
     private final LogStateMachine state;
     private final Map<Long, LogState> logs = new ConcurrentHashMap<>();
+
+    /** The logs of each deletion that can be undone, oldest deletion first. */
+    private final NavigableMap<Deletion, List<LogState>> recoverable = new ConcurrentSkipListMap<>();
+
+    private final AtomicInteger recoverableLogs = new AtomicInteger();
 
     DeletedLogs(LogStateMachine state) {
         this.state = state;
@@ -32,7 +54,150 @@ public final class DeletedLogs {
     }
 
     void add(LogState log) {
-        logs.put(log.id, log);
+        Deletion deletion = log.deletion();
+        if (deletion == null) {
+            logs.put(log.id, log);
+        } else { // from an image, which nobody reads yet
+            recoverable.computeIfAbsent(deletion, _ -> new ArrayList<>()).add(log);
+            recoverableLogs.incrementAndGet();
+        }
+    }
+
+    Result softDelete(List<LogState> all, Command.SoftDelete delete, long nowMs) {
+        LogState first = all.getFirst();
+        int partitions = delete.series().count();
+        if (partitions == 0) {
+            Optional<Result> refused = state.topicCommands.refuseDeletion(first);
+            if (refused.isPresent()) {
+                return refused.get();
+            }
+            if (delete.expectedEnd() != Command.ANY_OFFSET && delete.expectedEnd() != first.endOffset()) {
+                return LogStateMachine.rejected(
+                        Reason.SERIES_CHANGED,
+                        "log '" + first.name()
+                                + "' has got records while its deletion was prepared, so stop its writers");
+            }
+            state.topicCommands.leave(first);
+        }
+        var deletion = new Deletion(nowMs, first.id, partitions);
+        for (LogState log : all) {
+            state.byId.beforeChange(log);
+            state.byName.remove(log);
+            log.setDeletion(deletion);
+        }
+        recoverable.put(deletion, List.copyOf(all));
+        recoverableLogs.addAndGet(all.size());
+        return LogStateMachine.done(first);
+    }
+
+    Result undelete(Command.Undelete undelete) {
+        Deletion deletion = deletionOf(undelete.id());
+        if (deletion == null) {
+            return LogStateMachine.rejected(
+                    Reason.LOG_NOT_FOUND, "there is no deleted log or topic with the id " + undelete.id());
+        }
+        var publishing = new Publishing(state);
+        return publishing.refuse(undelete.name(), deletion.partitions(), false).orElseGet(() -> {
+            List<LogState> all = take(deletion);
+            all.forEach(log -> log.setDeletion(null));
+            publishing.publish(all, undelete.name(), deletion.partitions());
+            return LogStateMachine.done(all.getFirst());
+        });
+    }
+
+    Result purge(Command.Purge purge) {
+        Result result = LogStateMachine.rejected(
+                Reason.LOG_NOT_FOUND, "the deleted log has been purged or brought back already");
+        for (long id : purge.ids()) {
+            Deletion deletion = deletionOf(id);
+            if (deletion != null && state.rewinds().visible(deletion.timestampMs()) <= purge.deletedUpToMs()) {
+                List<LogState> all = take(deletion);
+                result = LogStateMachine.done(all.getFirst());
+                all.forEach(state::discard);
+                state.namesChanged(0);
+            }
+        }
+        return result;
+    }
+
+    private @Nullable Deletion deletionOf(long id) {
+        LogState log = state.byId.stored(id);
+        Deletion deletion = log == null ? null : log.deletion();
+        return deletion != null && deletion.id() == id ? deletion : null;
+    }
+
+    /** Returns the logs of a deletion by their numbers, ready to be changed. */
+    private List<LogState> take(Deletion deletion) {
+        List<LogState> all = byNumber(Objects.requireNonNull(recoverable.remove(deletion)));
+        recoverableLogs.addAndGet(-all.size());
+        all.forEach(state.byId::beforeChange);
+        return all;
+    }
+
+    private static List<LogState> byNumber(List<LogState> logs) {
+        LogState[] sorted = logs.toArray(LogState[]::new);
+        if (sorted.length > 1) {
+            logs.forEach(log -> sorted[LogName.partitionNumber(log.name())] = log);
+        }
+        return List.of(sorted);
+    }
+
+    /** Returns the deletions up to a time that can be undone, lazily and oldest first. */
+    public Stream<RecoverableLog> recoverableUpTo(long timeMs) {
+        return recoverable.entrySet().stream()
+                .takeWhile(entry -> state.rewinds().visible(entry.getKey().timestampMs()) <= timeMs)
+                .map(entry -> describe(entry.getKey(), entry.getValue()));
+    }
+
+    /** Returns the deletion of the log or the topic with an id, if it can be undone. */
+    public Optional<RecoverableLog> find(long id) {
+        return Optional.ofNullable(deletionOf(id))
+                .flatMap(deletion ->
+                        Optional.ofNullable(recoverable.get(deletion)).map(all -> describe(deletion, all)));
+    }
+
+    public boolean isRecoverable(long id) {
+        return deletionOf(id) != null;
+    }
+
+    /** Returns the time of the oldest deletion that can be undone. Takes constant time. */
+    public OptionalLong oldestMs() {
+        var oldest = recoverable.firstEntry();
+        return oldest == null
+                ? OptionalLong.empty()
+                : OptionalLong.of(state.rewinds().visible(oldest.getKey().timestampMs()));
+    }
+
+    private RecoverableLog describe(Deletion deletion, List<LogState> all) {
+        long records = 0;
+        long bytes = 0;
+        boolean archived = false;
+        for (LogState log : all) {
+            records += log.endOffset()
+                    - log.startOffset()
+                    - log.compaction().removed().offsets();
+            bytes += log.mostLocalBytes();
+            archived |= !log.archived().isEmpty();
+        }
+        String name = all.getFirst().name();
+        return new RecoverableLog(
+                deletion.id(),
+                deletion.partitions() == 0 ? name : LogName.parent(name),
+                deletion.partitions(),
+                state.rewinds().visible(deletion.timestampMs()),
+                records,
+                bytes,
+                archived);
+    }
+
+    void checkInvariants(Violations violations, LogState log) {
+        Deletion deletion = log.deletion();
+        if (deletion != null) {
+            violations.checkEqual(
+                    recoverable.getOrDefault(deletion, List.of()).size(),
+                    Math.max(1, deletion.partitions()),
+                    "a deleted topic has all its partitions");
+        }
     }
 
     boolean needsSweep(long nowMs, long delayMs) {
@@ -69,28 +234,47 @@ public final class DeletedLogs {
     }
 
     public int size() {
-        return logs.size();
+        return logs.size() + recoverableLogs.get();
     }
 
-    /** Returns whether a deleted log of this name is kept. */
+    /** Returns whether some logs stay only for the sake of backups. */
+    public boolean hasUnrecoverable() {
+        return !logs.isEmpty();
+    }
+
+    /** Returns whether the state has a deleted log, partition or topic of this name. */
     public boolean has(String name) {
         return newest(name).isPresent();
     }
 
+    /** Like {@link #has}, if that log has archived records. */
+    public boolean hasArchived(String name) {
+        return newest(name).filter(log -> !log.archived().isEmpty()).isPresent();
+    }
+
     /**
-     * Lets readers find the newest deleted log of a name, in place of any other. This is not a command: it is for a state that was
-     * loaded from a backup, and that is only read afterwards.
+     * Lets readers find the newest deleted log of a name, and the other partitions of its topic, in place of any others. This is not a command:
+     * it is for a state that was loaded from a backup, and that is only read afterwards.
      */
     public void reveal(String name) {
-        LogState log = newest(name).orElseThrow();
-        logs.remove(log.id);
-        log.deleted = false;
-        state.giveName(log);
+        LogState found = newest(name).orElseThrow();
+        Deletion deletion = found.deletion();
+        logs.remove(found.id);
+        Optional.ofNullable(state.log(name)).ifPresent(state.byName::remove);
+        for (LogState log : deletion == null ? List.of(found) : take(deletion)) {
+            log.setDeletion(null);
+            state.giveName(log);
+        }
     }
 
     private Optional<LogState> newest(String name) {
-        return logs.values().stream()
-                .filter(log -> log.name().equals(name))
+        Stream<LogState> soft = recoverable.entrySet().stream()
+                .flatMap(entry -> entry.getValue().stream()
+                        .filter(log -> log.name().equals(name)
+                                || (entry.getKey().partitions() > 0
+                                        && log.name().equals(name + "/0"))));
+        return Stream.concat(
+                        soft, logs.values().stream().filter(log -> log.name().equals(name)))
                 .max(Comparator.comparingLong(log -> log.id));
     }
 }

@@ -37,7 +37,7 @@ public record ExtentReader(LogStateMachine state, BatchReader.Source commands) {
     /** Returns some adjacent extents of a log, from the first one that ends after an offset. Reads at most one page. */
     public List<Extent> from(long logId, long offset) throws IOException {
         while (true) {
-            List<ArchivedRange> ranges = state.archive().extents(logId).from(offset);
+            List<ArchivedRange> ranges = state.archive().keptExtents(logId).from(offset);
             if (ranges.isEmpty() || ranges.getFirst() instanceof Extent) {
                 return ranges.stream()
                         .limit(ExtentPage.MAX_EXTENTS)
@@ -46,12 +46,12 @@ public record ExtentReader(LogStateMachine state, BatchReader.Source commands) {
                         .toList();
             }
             try {
-                long start = Math.max(offset, state.archive().extents(logId).startOffset());
+                long start = Math.max(offset, state.archive().keptExtents(logId).startOffset());
                 return read(ranges.getFirst()).stream()
                         .filter(extent -> extent.toOffset() > start)
                         .toList();
             } catch (IOException e) {
-                if (state.archive().extents(logId).has(ranges.getFirst())) {
+                if (state.archive().keptExtents(logId).has(ranges.getFirst())) {
                     throw e;
                 }
             }
@@ -60,7 +60,7 @@ public record ExtentReader(LogStateMachine state, BatchReader.Source commands) {
 
     /** Returns whether its log still has an extent. */
     public boolean isLive(Extent extent) throws IOException {
-        return state.archive().extents(extent.logId()).has(extent)
+        return state.archive().keptExtents(extent.logId()).has(extent)
                 || from(extent.logId(), extent.fromOffset()).contains(extent);
     }
 }

@@ -42,7 +42,7 @@ public final class ExtentSearch {
             offset = log.id == logId ? offset : 0;
             logId = log.id;
             for (List<ArchivedRange> rest = log.archived().from(offset);
-                    !log.deleted && !rest.isEmpty();
+                    (!log.deleted || log.deletion() != null) && !rest.isEmpty();
                     rest = log.archived().from(offset)) {
                 if (left <= 0) {
                     return false;

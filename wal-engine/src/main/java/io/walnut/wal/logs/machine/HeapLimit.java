@@ -228,6 +228,9 @@ public record HeapLimit(long bytes) {
                             ? add(Kind.COMPACTED_RANGES)
                             : addExtras(state.byId.get(skip.logId()));
                 case Command.Compact compact -> compact(compact);
+                case Command.Import batches ->
+                    batches.items().stream().anyMatch(this::leavesGap) ? add(Kind.COMPACTED_RANGES) : null;
+                case Command.ImportState _ -> add(Kind.LOGS);
                 case Command.ChangeAccess _ -> null; // the table has a limit of its own
                 case Command.Seal _,
                         Command.Trim _,
@@ -235,6 +238,12 @@ public record HeapLimit(long bytes) {
                         Command.DeleteSeries _,
                         Command.TrimSeries _,
                         Command.Supersede _,
+                        Command.SoftDelete _,
+                        Command.Undelete _,
+                        Command.Purge _,
+                        Command.MarkBackup _,
+                        Command.ImportKeys _,
+                        Command.FinishRestore _,
                         Command.DeclareTopic _,
                         Command.PinTransaction _,
                         Command.EndTransaction _,
@@ -275,6 +284,11 @@ public record HeapLimit(long bytes) {
                     && !log.policy().compactByKey()
                     && log.compaction().removed().size() >= MANY_RANGES
                     && add(Kind.COMPACTED_RANGES) != null;
+        }
+
+        private boolean leavesGap(AppendItem item) {
+            LogState log = state.byId.get(item.logId());
+            return log != null && item.expectedOffset() > log.endOffset();
         }
 
         private @Nullable Kind create(String name) {

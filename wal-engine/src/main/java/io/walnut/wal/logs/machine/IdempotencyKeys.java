@@ -142,20 +142,46 @@ final class IdempotencyKeys {
                     ? log
                     : Objects.requireNonNullElse(state.topics().firstOf(log), log);
             long windowMs = Math.min(owner.policy().effectiveIdempotencyWindowMs(), 1L << (WINDOW_CLASSES - 1));
-            remember(key, outcome.firstOffset(), outcome.timestampMs(), windowMs);
+            remember(key.id(), key.contentHash(), outcome.firstOffset(), outcome.timestampMs(), windowMs);
             if (ofTopic != null && inUse(ofTopic.whole(), outcome.timestampMs()).isEmpty()) {
-                remember(ofTopic.whole(), ofTopic.placement(), outcome.timestampMs(), windowMs);
+                remember(
+                        ofTopic.whole().id(),
+                        ofTopic.whole().contentHash(),
+                        ofTopic.placement(),
+                        outcome.timestampMs(),
+                        windowMs);
             }
         } else if (log.id == logId) {
             log.alter(new LogSettings(longestWindowMs(outcome.timestampMs()), 0, 0, 0));
         }
     }
 
-    private synchronized void remember(KeyChecks.Idempotency key, long firstOffset, long nowMs, long windowMs) {
+    /** Leaves half of the heap's share to the appends of clients. */
+    synchronized Result importKeys(List<FirstAppend> keys) {
+        if (firstNumber + recent.size() - storedEnd() >= Math.max(minToStore, maxInHeap / 2)) {
+            return LogStateMachine.rejected(Reason.TOO_MANY_KEYS, "many idempotency keys are waiting to be stored");
+        }
+        for (FirstAppend key : keys) {
+            long windowMs = Math.min(key.expiresMs() - key.timestampMs(), 1L << (WINDOW_CLASSES - 1));
+            remember(
+                    key.id(),
+                    key.contentHash(),
+                    key.firstOffset(),
+                    Math.min(state.storedTime(key.timestampMs()), state.lastTimestampMs()),
+                    windowMs);
+        }
+        return Result.applied();
+    }
+
+    synchronized List<FirstAppend> recent() {
+        return List.copyOf(recent);
+    }
+
+    private synchronized void remember(KeyHash id, long contentHash, long firstOffset, long nowMs, long windowMs) {
         long expiresMs = Compaction.after(nowMs, windowMs);
         int windowClass = Long.SIZE - Long.numberOfLeadingZeros(windowMs - 1);
         lastExpiryMs[windowClass] = Math.max(lastExpiryMs[windowClass], expiresMs);
-        add(new FirstAppend(key.id(), key.contentHash(), firstOffset, nowMs, expiresMs));
+        add(new FirstAppend(id, contentHash, firstOffset, nowMs, expiresMs));
         for (long stored = storedEnd(); recent.size() > maxInHeap && firstNumber < stored; firstNumber++) {
             FirstAppend oldest = recent.removeFirst();
             byId.remove(oldest.id(), oldest);

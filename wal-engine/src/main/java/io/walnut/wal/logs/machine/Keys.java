@@ -3,7 +3,9 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.KeyChecks;
+import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.state.LogState;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
 
@@ -44,5 +46,23 @@ public final class Keys {
     public boolean isSuperseded(long logId, long offset) {
         LogState log = state.byId.get(logId);
         return log != null && log.superseded().skip(offset) != offset;
+    }
+
+    /**
+     * Returns the id of an idempotency key.
+     *
+     * @param ofTopic whether the key belongs to the topic of which the log is partition 0
+     */
+    public KeyHash idempotencyId(long logId, boolean ofTopic, byte[] key) {
+        LogState log = state.byId.get(logId);
+        List<Long> scopes = log == null || log.keyScopes().isEmpty() ? List.of(logId) : log.keyScopes();
+        KeyHash id = KeyHash.of(ByteBuffer.allocate(Long.BYTES + key.length)
+                .putLong(ofTopic ? -scopes.getFirst() : scopes.getFirst())
+                .put(key)
+                .flip());
+        for (long restore : scopes.subList(1, scopes.size())) {
+            id = id.restoredInto(restore);
+        }
+        return id;
     }
 }

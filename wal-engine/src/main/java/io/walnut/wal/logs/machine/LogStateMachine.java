@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.AccessTable;
+import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
@@ -109,6 +110,8 @@ public final class LogStateMachine {
     final DueLogs deadLetters = new DueLogs(byId);
     private final ArchiveIndex archive = new ArchiveIndex(this);
     private final DeletedLogs deleted = new DeletedLogs(this);
+    private final RestoreCommands restores = new RestoreCommands(this);
+    private final BackupMarks backups = new BackupMarks();
     private final List<Listener> listeners = new CopyOnWriteArrayList<>();
     private final Violations violations = new Violations(LogStateMachine::report);
 
@@ -127,6 +130,7 @@ public final class LogStateMachine {
     private volatile Rewinds rewinds = Rewinds.NONE;
     private volatile int version = 1;
     private volatile long catalogVersion;
+    private long otherCatalogChanges; // used only by the applying thread
     private boolean lacksLayers; // from the loading of an image with layers until the maintenance is attached
 
     /** If the time of the logs is ahead by less than this, it is not rewound, but stands still until the clock has caught up. */
@@ -211,7 +215,12 @@ public final class LogStateMachine {
 
     private void updateCatalogVersion() {
         long created = nextLogId - 1;
-        catalogVersion = created + (created - logs().size());
+        catalogVersion = created + (created - logs().size()) + otherCatalogChanges;
+    }
+
+    /** Makes the version of the catalog rise after a change that is no creation or deletion, and that may have brought back logs. */
+    void namesChanged(int logs) {
+        otherCatalogChanges += logs + 1;
     }
 
     private void reschedule(LogState log) {
@@ -270,6 +279,19 @@ public final class LogStateMachine {
                 case Command.DeleteSeries delete -> series.delete(delete.series());
                 case Command.TrimSeries trim -> series.trim(trim);
                 case Command.Supersede supersede -> supersede(supersede);
+                case Command.SoftDelete delete -> {
+                    long nowMs = advanceTime(delete.timestampMs());
+                    yield series.withLogs(delete.series(), logs -> deleted.softDelete(logs, delete, nowMs));
+                }
+                case Command.Undelete undelete -> deleted.undelete(undelete);
+                case Command.Purge purge -> deleted.purge(purge);
+                case Command.MarkBackup(BackupMark mark) -> backups.apply(lsn, mark);
+                case Command.Import imported ->
+                    restores.importBatches(lsn, imported, advanceTime(imported.timestampMs()));
+                case Command.ImportState part -> restores.importState(part);
+                case Command.ImportKeys imported -> keys.idempotency.importKeys(imported.keys());
+                case Command.FinishRestore finish ->
+                    series.withLogs(finish.series(), logs -> restores.finish(logs, finish));
                 case Command.DeclareTopic declare ->
                     series.withLogs(declare.series(), logs -> topicCommands.declare(logs, declare.declared()));
                 case Command.FenceTopic fence ->
@@ -533,10 +555,15 @@ public final class LogStateMachine {
         if (version >= StateVersion.DELETED_LOGS && !log.archived().isEmpty()) {
             deleted.keep(log);
         } else {
-            byId.remove(log);
-            removeBefore(log, log.info().endOffset());
+            discard(log);
         }
         return result;
+    }
+
+    /** Removes a log that has no name any more. */
+    void discard(LogState log) {
+        byId.remove(log);
+        removeBefore(log, log.endOffset());
     }
 
     /** Lets a log be found by its name, which another one may have had. */
@@ -628,6 +655,7 @@ public final class LogStateMachine {
             rewinds = rewinds.then(step);
             byId.changeAll(log -> log.rewind(step));
             keys.idempotency.rewind(step);
+            backups.rewind(step);
             retentionDue.allChanged();
             compactionDue.allChanged();
             deadLetters.allChanged();
@@ -754,7 +782,16 @@ public final class LogStateMachine {
         return archive;
     }
 
-    /** Returns the deleted logs that a backup can still save. */
+    public BackupMarks backups() {
+        return backups;
+    }
+
+    /** Makes the next image independent of the present layers, which may still have the names and errors of deleted logs. For any thread. */
+    public synchronized void renewLayers() {
+        images.allChanged();
+    }
+
+    /** Returns the deleted logs that the state still has. */
     public DeletedLogs deletedLogs() {
         return deleted;
     }
@@ -790,7 +827,7 @@ public final class LogStateMachine {
         return read(logId, byId::stored, query);
     }
 
-    private <T> Optional<T> read(long logId, LongFunction<@Nullable LogState> logs, Function<LogBatches, T> query) {
+    <T> Optional<T> read(long logId, LongFunction<@Nullable LogState> logs, Function<LogBatches, T> query) {
         while (true) {
             try (IndexFiles pinned = pinFiles()) {
                 LogState log = logs.apply(logId);
@@ -833,7 +870,8 @@ public final class LogStateMachine {
         IndexFiles pinned = pinFiles();
         var header =
                 new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn, List.of());
-        var tables = new Image.Tables(transactions.all(), archive.save(), keys.encode(), access.startingWith(""));
+        var tables = new Image.Tables(
+                transactions.all(), archive.save(), keys.encode(), access.startingWith(""), backups.all());
         return images.capture(byId, header, pinned, batches().neededLsn(), tables);
     }
 
@@ -860,6 +898,7 @@ public final class LogStateMachine {
                 state.archive::restore,
                 state.keys::restore,
                 state.access::change,
+                state.backups::add,
                 (id, log) -> {
                     inImage.add(id);
                     state.restore(log);

@@ -196,7 +196,7 @@ public final class PagePlanner {
         if (first == null || !(first.range() instanceof PagedExtents paged)) {
             return;
         }
-        long start = archive.extents(logId).startOffset();
+        long start = archive.keptExtents(logId).startOffset();
         List<Extent> all = reader.read(paged);
         long bytes = 0;
         for (int at = 0; at < all.size(); at++) {
@@ -221,7 +221,7 @@ public final class PagePlanner {
         Set<PagedExtents> seen = new HashSet<>();
         for (Extent extent : extents) {
             List<ArchivedRange> ranges =
-                    reader.state().archive().extents(extent.logId()).from(extent.fromOffset());
+                    reader.state().archive().keptExtents(extent.logId()).from(extent.fromOffset());
             if (!command.isFull()
                     && !ranges.isEmpty()
                     && ranges.getFirst() instanceof PagedExtents paged

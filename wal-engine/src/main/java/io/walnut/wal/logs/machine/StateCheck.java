@@ -73,12 +73,15 @@ final class StateCheck {
         log.checkInvariants(violations, state.files(), unpacks);
         state.needed.checkInvariants(violations, log);
         state.topics().checkInvariants(violations, log);
+        state.deletedLogs().checkInvariants(violations, log);
         violations.check(
                 !log.hasPendingRemovals() || withRemovals.contains(log), "the maintenance knows each pending removal");
         for (ArchivedRange range : log.archived().list()) {
             violations.checkEqual(range.logId(), log.id, "an extent belongs to its log");
             switch (range) {
-                case Extent extent -> checkExtent(extent, log.deleted ? 0 : extent.liveLength(log.startOffset()));
+                case Extent extent ->
+                    checkExtent(
+                            extent, log.deleted && log.deletion() == null ? 0 : extent.liveLength(log.startOffset()));
                 case PagedExtents paged -> checkPage(paged);
             }
         }

@@ -146,6 +146,36 @@ final class TopicCommands {
         }
     }
 
+    /**
+     * Publishes a single log that has records, cursors and a writer epoch of its own. It gets those of its topic that it lacks.
+     *
+     * @param replaces whether it takes the place of another log, so that its topic keeps its size
+     */
+    void join(LogState log, boolean replaces) {
+        int number = LogName.partitionNumber(log.name());
+        LogState first = number == 0 ? log : replaces ? topics.firstOf(log) : firstBefore(log.name());
+        if (first == null) {
+            state.byName.put(log);
+            return;
+        }
+        String name = LogName.parent(log.name());
+        int count = number;
+        for (LogState next = log;
+                next != null && count < LogSeries.MAX_LOGS;
+                next = replaces ? null : state.log(name + "/" + count)) {
+            addCursors(first, next);
+            raise(next, first.topic().writerEpoch());
+            count++;
+        }
+        if (first.equals(log) && !replaces) {
+            log.setTopic(log.topic().withPartitions(count));
+        }
+        state.byName.put(log);
+        if (!replaces) {
+            store(first, first.topic().withPartitions(count));
+        }
+    }
+
     /** Those who wait for new partitions watch partition 0, which an older state leaves unchanged. */
     void wakeReaders(LogState added) {
         LogState first = LogName.partitionNumber(added.name()) < 1 ? null : topics.first(LogName.parent(added.name()));

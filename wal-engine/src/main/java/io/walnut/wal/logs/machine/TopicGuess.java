@@ -130,6 +130,6 @@ final class TopicGuess {
 
     private long createdMs(String name, int number) {
         LogState log = state.log(name + "/" + number);
-        return log == null ? -1 : log.createdMs;
+        return log == null ? -1 : log.createdMs();
     }
 }

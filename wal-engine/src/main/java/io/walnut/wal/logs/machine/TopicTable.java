@@ -91,8 +91,11 @@ public final class TopicTable {
 
     void checkInvariants(Violations violations, LogState log) {
         TopicState topic = log.topic();
-        if (log.deleted || !areStored() || LogName.partitionNumber(log.name()) != 0) {
+        if (!areStored() || LogName.partitionNumber(log.name()) != 0 || (log.deleted && log.deletion() == null)) {
             violations.check(topic.equals(TopicState.SINGLE), "only partition 0 stores a topic");
+            return;
+        }
+        if (log.deleted) {
             return;
         }
         String name = LogName.parent(log.name());

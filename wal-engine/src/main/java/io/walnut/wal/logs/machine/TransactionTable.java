@@ -243,8 +243,9 @@ final class TransactionTable {
     private void endInLogs(TransactionInfo known, boolean commit) {
         long producerId = known.producer().producerId();
         for (long logId : known.logIds()) {
-            LogState log = state.byId.forChange(logId);
+            LogState log = state.byId.recoverable(logId);
             if (log != null) {
+                state.byId.beforeChange(log);
                 if (!commit) {
                     state.abort(log, producerId);
                 } else if (log.leave(producerId).size() > 0 && state.version() >= StateVersion.HIDDEN_RECORDS) {
@@ -357,7 +358,7 @@ final class TransactionTable {
                     known.status() == Status.OPEN || (known.logIds().isEmpty() && !known.pinned()),
                     "only an open transaction has logs or a pin");
             for (long logId : known.logIds()) {
-                LogState log = state.byId.get(logId);
+                LogState log = state.byId.recoverable(logId);
                 if (log != null) {
                     OpenTransaction open = log.openTransaction(producerId);
                     violations.check(

@@ -8,6 +8,7 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.CursorMove;
 import io.walnut.wal.logs.command.Command.Lease;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -139,6 +140,11 @@ public final class Cursors {
         byName.replaceAll((_, cursor) -> cursor.leaseExpiresMs() > step.toMs() + step.distanceMs() / 2
                 ? cursor.leased(cursor.owner(), cursor.leaseEpoch(), step.apply(cursor.leaseExpiresMs()))
                 : cursor);
+    }
+
+    void endLeases() {
+        List.copyOf(byName.entrySet())
+                .forEach(cursor -> put(cursor.getKey(), cursor.getValue().leased("", Command.NO_EPOCH, 0)));
     }
 
     /** Returns why a cursor cannot be moved, or null if it can. */

@@ -34,6 +34,7 @@ public final class HeapMeter {
     private static final int HOLD_BYTES = 64;
     private static final int BATCH_BYTES = 8;
     private static final int TOPIC_BYTES = 64;
+    private static final int DELETION_BYTES = 96;
     private static final int TOPIC_ITEM_BYTES = 32;
 
     private final LogsById byId;
@@ -86,6 +87,12 @@ public final class HeapMeter {
                                         + topic.queues().size());
     }
 
+    private static long recoveryBytes(LogState log) {
+        return log.importedState().length
+                + (long) TOPIC_ITEM_BYTES * log.keyScopes().size()
+                + (log.deletion() == null ? 0 : DELETION_BYTES);
+    }
+
     /** Returns the heap that the first settings of this many logs take. */
     public static long extrasBytes(long logs) {
         return logs * EXTRAS_BYTES;
@@ -114,7 +121,10 @@ public final class HeapMeter {
                             + arrayBytes(log.nameBytes.length)
                             + (log.endOffset() > 0 ? FIRST_BATCH_BYTES : 0)
                             + (log.hasExtras()
-                                    ? EXTRAS_BYTES + stringBytes(log.attributes()) + topicBytes(log.topic())
+                                    ? EXTRAS_BYTES
+                                            + stringBytes(log.attributes())
+                                            + topicBytes(log.topic())
+                                            + recoveryBytes(log)
                                     : 0));
             producerCount += (long) sign * log.producerCount();
             producerBytes += sign * log.producerBytes();

@@ -38,6 +38,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,9 +49,11 @@ public final class LogState extends BatchIndex {
     /** Logs with more producers are few, and unpacking them would delay an append. */
     private static final int MOST_PACKED = 16;
 
+    private static final byte[] NO_BYTES = {};
+
     public final long id;
-    final byte[] nameBytes; // not a String, which would be one more object for each of perhaps a million logs
-    public final long createdMs;
+    volatile byte[] nameBytes; // not a String, which would be one more object for each of perhaps a million logs
+    private long createdMs;
 
     /** Whether this is one of the {@code DeletedLogs}. */
     public volatile boolean deleted;
@@ -79,9 +82,34 @@ public final class LogState extends BatchIndex {
         long deletedMs;
         String attributes = "";
         TopicState topic = TopicState.SINGLE;
+        List<Long> keyScopes = List.of();
+        byte[] importedState = NO_BYTES;
+
+        @Nullable
+        Deletion deletion;
 
         @Nullable
         LogTransactions transactions; // null while none is open
+
+        /** Leaves out the transactions. */
+        Extras copy() {
+            Extras own = new Extras();
+            cursors.all().forEach(own.cursors::put);
+            cursors.queues().forEach((name, queue) -> own.cursors.addQueue(name, queue.copy()));
+            own.settings = settings;
+            own.policy = policy;
+            own.attributes = attributes;
+            own.topic = topic;
+            own.compaction = compaction;
+            own.archived = archived;
+            own.superseded = superseded;
+            own.writerEpoch = writerEpoch;
+            own.deletedMs = deletedMs;
+            own.keyScopes = keyScopes;
+            own.importedState = importedState;
+            own.deletion = deletion;
+            return own;
+        }
     }
 
     public LogState(long id, byte[] nameBytes, long createdMs) {
@@ -101,19 +129,7 @@ public final class LogState extends BatchIndex {
         packedProducers = other.producers == null ? other.packedProducers : packed(other.producers);
         Extras source = other.extras;
         if (source != null) {
-            Extras own = new Extras();
-            source.cursors.all().forEach(own.cursors::put);
-            source.cursors.queues().forEach((name, queue) -> own.cursors.addQueue(name, queue.copy()));
-            own.settings = source.settings;
-            own.policy = source.policy;
-            own.attributes = source.attributes;
-            own.topic = source.topic;
-            own.compaction = source.compaction;
-            own.archived = source.archived;
-            own.superseded = source.superseded;
-            own.writerEpoch = source.writerEpoch;
-            own.deletedMs = source.deletedMs;
-            extras = own;
+            extras = source.copy();
             other.openTransactions().forEach(this::join);
         }
     }
@@ -125,6 +141,15 @@ public final class LogState extends BatchIndex {
 
     public String name() {
         return new String(nameBytes, StandardCharsets.US_ASCII);
+    }
+
+    /** The log must not be in {@link LogsByName}. */
+    void rename(String name) {
+        nameBytes = LogsByName.bytes(name);
+    }
+
+    public synchronized long createdMs() {
+        return createdMs;
     }
 
     public synchronized long startOffset() {
@@ -519,6 +544,82 @@ public final class LogState extends BatchIndex {
 
     public synchronized long deletedMs() {
         return extras().deletedMs;
+    }
+
+    /** Returns the deletion of this log, if it can be undone. */
+    public synchronized @Nullable Deletion deletion() {
+        return extras == null ? null : extras.deletion;
+    }
+
+    /** Hides the log with all that it has, or shows it again. */
+    public synchronized void setDeletion(@Nullable Deletion deletion) {
+        deleted = deletion != null;
+        extras().deletion = deletion;
+    }
+
+    /** Appends a batch of a {@link Command.Import}, at or after the end. */
+    public synchronized void importBatch(long lsn, int slot, AppendItem item, long timestampMs) {
+        if (item.expectedOffset() > endOffset()) {
+            skipTo(item.expectedOffset());
+        }
+        add(new BatchLocation(
+                lsn,
+                slot,
+                endOffset(),
+                item.count(),
+                Math.max(lastTimestampMs(), timestampMs),
+                item.bytes().remaining(),
+                item.recordTimes()));
+    }
+
+    /** Returns the bytes of the {@link Command.ImportState} commands. The caller must not change them. */
+    public synchronized byte[] importedState() {
+        return extras == null ? NO_BYTES : extras.importedState;
+    }
+
+    public synchronized void setImportedState(byte[] state) {
+        extras().importedState = state;
+    }
+
+    /**
+     * Returns the ids under which the idempotency keys of a restored log are hashed: that of the original log, followed by that of the
+     * first log of each restore. Empty for any other log.
+     */
+    public synchronized List<Long> keyScopes() {
+        return extras == null ? List.of() : extras.keyScopes;
+    }
+
+    public synchronized void setKeyScopes(List<Long> scopes) {
+        extras().keyScopes = List.copyOf(scopes);
+    }
+
+    /**
+     * Takes over all that another log has, except its id and name, its records and gaps, its leases and its open transactions.
+     *
+     * @param time converts the times of the creation and of the last append
+     */
+    public synchronized void adopt(LogState source, LongUnaryOperator time) {
+        LogState other = source.copy();
+        Extras own = other.extras();
+        own.compaction = own.compaction.withRemoved(compaction().removed());
+        own.archived = archived();
+        own.superseded = own.superseded.within(startOffset(), endOffset());
+        own.importedState = NO_BYTES;
+        own.deletion = null;
+        own.deletedMs = 0;
+        own.transactions = null;
+        own.cursors.changeQueues(queue -> queue.forget(own.compaction.removed()));
+        own.cursors.endLeases();
+        extras = own;
+        sealed = other.sealed;
+        endWasHidden = other.endWasHidden;
+        createdMs = time.applyAsLong(other.createdMs);
+        producers = null;
+        packedProducers = other.packedProducers;
+        restore(
+                localOffset(),
+                endOffset(),
+                lastTimestampMs() > 0 ? lastTimestampMs() : time.applyAsLong(other.lastTimestampMs()));
     }
 
     public synchronized void seal() {

@@ -82,9 +82,24 @@ public final class LogsById {
         return page == null ? null : page.get(place(id));
     }
 
+    /** Also returns a log whose deletion can be undone. */
+    public @Nullable LogState recoverable(long id) {
+        LogState log = stored(id);
+        return log == null || (log.deleted && log.deletion() == null) ? null : log;
+    }
+
     /** Returns a log that the applying thread may change. */
     public @Nullable LogState forChange(long id) {
         LogState log = get(id);
+        if (log != null) {
+            beforeChange(log);
+        }
+        return log;
+    }
+
+    /** Like {@link #forChange}, for the upkeep of the archive, which includes the logs whose deletion can be undone. */
+    public @Nullable LogState recoverableForChange(long id) {
+        LogState log = recoverable(id);
         if (log != null) {
             beforeChange(log);
         }
@@ -106,12 +121,15 @@ public final class LogsById {
     /** Changes all logs in a way that does not concern their readers. */
     public void changeAll(Consumer<LogState> change) {
         images.allChanged();
-        inOrder().forEachRemaining(log -> {
-            preserve(log);
-            heap.beforeChange(log.id);
-            change.accept(log);
-            heap.settle(); // so that it does not collect the ids of all logs
-        });
+        storedFrom(0)
+                .filter(log -> !log.deleted || log.deletion() != null)
+                .iterator()
+                .forEachRemaining(log -> {
+                    preserve(log);
+                    heap.beforeChange(log.id);
+                    change.accept(log);
+                    heap.settle(); // so that it does not collect the ids of all logs
+                });
     }
 
     public int size() {

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +31,8 @@ public final class LogsByName {
     /** A block of a quarter of this size is merged with its neighbour. */
     private final int maxBlock = Threshold.NAME_BLOCK_LOGS.or(MAX_BLOCK);
 
+    private final AtomicInteger renames = new AtomicInteger();
+
     public LogsByName() {
         blocks.put(LOWEST, new LogState[0]);
     }
@@ -39,6 +42,22 @@ public final class LogsByName {
     }
 
     public @Nullable LogState get(String name) {
+        while (true) {
+            int before = renames.get();
+            LogState found = search(name);
+            if (before == renames.get()) {
+                return found;
+            }
+        }
+    }
+
+    /** Renames a log that has been removed. A reader may still be searching a block that has it, and then begins again. */
+    public void rename(LogState log, String name) {
+        renames.incrementAndGet();
+        log.rename(name);
+    }
+
+    private @Nullable LogState search(String name) {
         byte[] bytes = bytes(name);
         LogState[] block = Objects.requireNonNull(blocks.floorEntry(bytes)).getValue();
         int at = find(block, bytes);
@@ -88,6 +107,16 @@ public final class LogsByName {
      * {@code after}.
      */
     public List<LogState> list(String prefix, String after, int limit) {
+        while (true) {
+            int before = renames.get();
+            List<LogState> found = page(prefix, after, limit);
+            if (before == renames.get()) {
+                return found;
+            }
+        }
+    }
+
+    private List<LogState> page(String prefix, String after, int limit) {
         byte[] start = bytes(prefix);
         byte[] next = bytes(after);
         boolean inclusive = Arrays.compareUnsigned(start, next) > 0;

@@ -89,8 +89,7 @@ final class EmbeddedCoordinator implements AutoCloseable {
         this.startedWith = settings.ofCoordinators().ofGroups();
         this.config = configure(startedWith);
         this.kafka = start(loader, writer, config, settings, new ShareState(service, topics, settings), metrics);
-        this.images = new TopicImages(
-                topics, service.coordinators()::catalogVersion, heap, log.writerEpoch(), kafka::onMetadataUpdate);
+        this.images = new TopicImages(topics, service.coordinators(), heap, log.writerEpoch(), kafka::onMetadataUpdate);
     }
 
     private static GroupCoordinatorConfig configure(Map<String, String> changed) {

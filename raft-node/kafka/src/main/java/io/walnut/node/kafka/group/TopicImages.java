@@ -6,6 +6,7 @@ import com.google.re2j.Pattern;
 import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.kafka.wire.ClientRegex;
+import io.walnut.node.service.coordinator.CoordinatorOperations;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -15,7 +16,6 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
-import java.util.function.LongSupplier;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.errors.GroupMaxSizeReachedException;
 import org.apache.kafka.common.metadata.PartitionRecord;
@@ -46,7 +46,7 @@ final class TopicImages {
     private static final PartitionRegistration ANY_PARTITION = new PartitionRegistration(new PartitionRecord());
 
     private final Topics topics;
-    private final LongSupplier catalogVersion;
+    private final CoordinatorOperations logs;
     private final GroupHeap heap;
     private final BiConsumer<MetadataDelta, MetadataImage> coordinator;
 
@@ -64,12 +64,12 @@ final class TopicImages {
     /** @param writerEpoch makes the versions of the images, which the coordinator stores, higher than those of earlier coordinators */
     TopicImages(
             Topics topics,
-            LongSupplier catalogVersion,
+            CoordinatorOperations logs,
             GroupHeap heap,
             long writerEpoch,
             BiConsumer<MetadataDelta, MetadataImage> coordinator) {
         this.topics = topics;
-        this.catalogVersion = catalogVersion;
+        this.logs = logs;
         this.heap = heap;
         this.coordinator = coordinator;
         this.version = writerEpoch << 32;
@@ -120,16 +120,22 @@ final class TopicImages {
 
     /** Publishes what has changed. Blocks while the coordinator deletes offsets. */
     synchronized void refresh() {
-        long catalog = catalogVersion.getAsLong();
+        long catalog = logs.catalogVersion();
         if (!usageChanged.getAndSet(false) && catalog == seenCatalogVersion) {
             return;
         }
         seenCatalogVersion = catalog;
         // These include topics that were deleted before this coordinator started, and so were never in its image.
         Map<Uuid, String> deleted =
-                new HashMap<>(Maps.filterKeys(withOffsets, id -> topics.find(id).isEmpty()));
+                new HashMap<>(Maps.filterEntries(withOffsets, topic -> isGone(topic.getKey(), topic.getValue())));
         withOffsets.keySet().removeAll(deleted.keySet());
         publish(usedTopics(), deleted);
+    }
+
+    /** A deleted topic keeps its offsets for as long as it can be brought back. Requests do not see them, because they compare topic ids. */
+    private boolean isGone(Uuid id, String name) {
+        return !logs.isRecoverable(id.getLeastSignificantBits())
+                && topics.find(id).filter(topic -> topic.name().equals(name)).isEmpty();
     }
 
     private Set<String> usedTopics() {
@@ -174,7 +180,11 @@ final class TopicImages {
             Topic topic = topics.find(name).orElse(null);
             boolean sameId = known != null && topic != null && known.id().equals(topic.id());
             if (known != null && !sameId) {
-                deleted.put(known.id(), name);
+                // The coordinator tells the subscribers by the name, and drops the offsets by the id.
+                Uuid id = known.id();
+                deleted.put(
+                        isGone(id, name) ? id : new Uuid(~id.getMostSignificantBits(), id.getLeastSignificantBits()),
+                        name);
                 next = new TopicsImage(
                         next.topicsById().removed(known.id()),
                         next.topicsByName().removed(name));

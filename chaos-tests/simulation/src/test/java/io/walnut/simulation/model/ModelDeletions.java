@@ -1,0 +1,114 @@
+package io.walnut.simulation.model;
+
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import com.google.common.collect.Range;
+import io.walnut.wal.logs.RecoverableLog;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.command.Command;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.LongPredicate;
+import java.util.stream.IntStream;
+
+/** The deletions that can be undone. See docs/operate/recovery.md. */
+public final class ModelDeletions {
+    /** Says whether the leader may make a deletion final so long after it. */
+    public LongPredicate mayPurge = _ -> true;
+
+    /** The first logs of the deletions that somebody has asked to make final. */
+    public final Set<ModelLog> purgedByHand = new HashSet<>();
+
+    private final Model model;
+
+    /** By the id of the log, or of partition 0. */
+    private final NavigableMap<Long, Deleted> byId = new TreeMap<>();
+
+    /** A single log has 0 partitions. */
+    public record Deleted(String name, int partitions, List<ModelLog> logs) {}
+
+    ModelDeletions(Model model) {
+        this.model = model;
+    }
+
+    /** Returns the deletions that can be undone, by id. */
+    public List<Deleted> all() {
+        return List.copyOf(byId.values());
+    }
+
+    void delete(List<ModelLog> logs, Command.SoftDelete delete) {
+        for (ModelLog log : logs) {
+            log.deletedIndex = model.index();
+            log.deletedMs = model.nowMs;
+            log.recoverable = true;
+        }
+        byId.put(
+                logs.getFirst().id,
+                new Deleted(delete.series().name(), delete.series().count(), logs));
+    }
+
+    /** The simulation brings logs back only under their own names. */
+    Grounds grounds(Command.Undelete undelete) {
+        Deleted deleted = byId.get(undelete.id());
+        if (deleted == null) {
+            return new Grounds().must(true, Reason.LOG_NOT_FOUND);
+        }
+        boolean taken = model.find(deleted.name).isPresent()
+                || (deleted.partitions > 0
+                        && IntStream.rangeClosed(0, deleted.partitions)
+                                .anyMatch(number ->
+                                        model.find(deleted.name + "/" + number).isPresent()));
+        Grounds grounds = new Grounds().must(taken, Reason.LOG_EXISTS);
+        return deleted.partitions > 0 ? grounds : grounds.and(model.topics.creation(deleted.name, Map.of()));
+    }
+
+    void undelete(Command.Undelete undelete) {
+        Deleted deleted = byId.remove(undelete.id());
+        for (ModelLog log : deleted.logs) {
+            log.absences.add(Range.closedOpen(log.deletedIndex, model.index()));
+            log.deletedIndex = ModelRecord.NEVER;
+            log.namedIndex = model.index();
+            log.recoverable = false;
+            log.mark(Feature.UNDELETE);
+        }
+        if (deleted.partitions == 0) {
+            model.topics.undeleted(deleted.logs.getFirst());
+        }
+    }
+
+    void purge(Command.Purge purge) {
+        for (long id : purge.ids()) {
+            if (byId.containsKey(id) && !model.replica.deletedLogs().isRecoverable(id)) {
+                List<ModelLog> logs = byId.remove(id).logs;
+                long ageMs =
+                        model.nowMs + model.clocks.slackSince(logs.getFirst().deletedIndex) - logs.getFirst().deletedMs;
+                check(
+                        purgedByHand.contains(logs.getFirst()) || mayPurge.test(ageMs),
+                        "a deletion can be undone for the stated time",
+                        () -> logs.getFirst().name + " is purged after " + ageMs + " ms");
+                for (ModelLog log : logs) {
+                    log.live().forEach(record -> record.remove(ModelRecord.Removal.DELETED, model.index()));
+                    log.recoverable = false;
+                    log.purgedIndex = model.index();
+                }
+            }
+        }
+    }
+
+    void compare() {
+        List<Long> found = model.replica
+                .deletedLogs()
+                .recoverableUpTo(Long.MAX_VALUE)
+                .map(RecoverableLog::id)
+                .sorted()
+                .toList();
+        check(
+                found.equals(List.copyOf(byId.keySet())),
+                "only a purge makes a deletion final",
+                () -> found + " for " + byId.keySet());
+    }
+}

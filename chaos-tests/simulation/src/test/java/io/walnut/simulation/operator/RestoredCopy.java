@@ -1,0 +1,191 @@
+package io.walnut.simulation.operator;
+
+import static io.walnut.node.simulation.BrokenRule.check;
+
+import com.google.common.collect.Maps;
+import io.grpc.MethodDescriptor;
+import io.walnut.cli.backup.BackupLocation;
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.config.ConfigException;
+import io.walnut.node.grpc.SocketlessServer;
+import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.read.PageReader;
+import io.walnut.node.security.Caller;
+import io.walnut.node.service.InMemoryGroup;
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.task.Environment;
+import io.walnut.protocol.admin.v1.ImportKeysRequest;
+import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.model.StateRules;
+import io.walnut.simulation.workload.Scene;
+import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.wal.logs.KnownTopic;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.FirstAppend;
+import io.walnut.wal.logs.machine.LogExport;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+
+/**
+ * Runs the copy of {@code restore-log} into a cluster of its own, interrupts it, and compares the result with the model. See "Restoring a log
+ * or a topic" in docs/operate/backup.md.
+ */
+record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRecords.Losses losses) {
+    private static final String RULE = "restore-log gives back all that was there";
+
+    /** Ends a run, as a signal does. */
+    private static final class InterruptedRestoreException extends RuntimeException {
+        private static final long serialVersionUID = 1;
+    }
+
+    /** Restores the whole topic of a partition, unless it has lost records. */
+    void restoreAndCompare(ModelLog log, BackupLocation.Copy copy) throws IOException {
+        LogStateMachine model = expected.expected;
+        var _ = model.apply(Math.max(index + 1, model.nextLsn()), new Command.Upgrade(StateVersion.latest()).encode());
+        KnownTopic topic = model.topics()
+                .of(log.name)
+                .filter(_ -> log.existsAt(index) || log.isRecoverableAt(index))
+                .orElse(null);
+        boolean whole = topic != null
+                && index % 2 == 0
+                && !scene.group.store.hasDamage()
+                && model.logs().describe(topic.name()).isEmpty();
+        if (!whole && LogName.partitionNumber(log.name) >= 0) {
+            return;
+        }
+        String name = whole ? topic.name() : log.name;
+        try (var group = new InMemoryGroup();
+                NodeService service = group.service(group.config, new NodeMetrics())) {
+            // The cluster's clock is the real one, which may be behind the simulated times.
+            var _ = group.member.submit(new Command.Create(model.timeMs(), "other").encode());
+            LogStateMachine state = group.member.logs().pages().state();
+            var server = new SocketlessServer(service, _ -> "n1");
+            for (int calls = 1 + (int) (index % 4); !restore(copy, name, server, calls); calls += 3) {
+                check(
+                        state.logs().describe(whole ? name + "/0" : name).isEmpty(),
+                        "a restore becomes visible in one step",
+                        () -> name);
+            }
+            for (int number = 0; number < (whole ? topic.partitions() : 1); number++) {
+                compare(
+                        model.logs()
+                                .describe(whole ? topic.partition(number) : name)
+                                .orElseThrow(),
+                        group);
+            }
+            compareKeys(
+                    model,
+                    state,
+                    model.logs().describe(whole ? name + "/0" : name).orElseThrow());
+            StateRules.checkInvariants("the cluster of a restore", state);
+        } catch (ConfigException e) {
+            throw new IllegalStateException(e);
+        } catch (IOException e) {
+            check(whole, RULE, e::toString); // the backups may have lost records of another partition
+        }
+    }
+
+    /** Returns false if the run was interrupted, after so many calls. */
+    private boolean restore(BackupLocation.Copy copy, String name, SocketlessServer server, int calls)
+            throws IOException {
+        var context = new CallContext(
+                "call",
+                Caller.inProcess("n1"),
+                new SimulatedClient(scene, "The operator"),
+                OptionalLong.empty(),
+                Environment.system());
+        int[] left = {calls};
+        boolean[] sentKeys = {false};
+        try {
+            copy.into(name, (method, request) -> {
+                if (left[0]-- == 0 && !sentKeys[0]) {
+                    throw new InterruptedRestoreException();
+                }
+                sentKeys[0] |= request instanceof ImportKeysRequest;
+                return serve(server, method, request, context);
+            });
+            return true;
+        } catch (InterruptedRestoreException e) {
+            return false;
+        }
+    }
+
+    /** Repeats calls, as a client does whose response was lost. This cluster does not store idempotency keys, so it takes them only once. */
+    private static Object serve(
+            SocketlessServer server, MethodDescriptor<?, ?> method, Object request, CallContext context) {
+        try {
+            if (!(request instanceof ImportKeysRequest)) {
+                var _ = server.serve(method, request, context);
+            }
+            SocketlessServer.Answer answer = server.serve(method, request, context);
+            check(answer.status().isOk(), RULE, () -> method.getBareMethodName() + " gets " + answer.status());
+            return answer.response();
+        } catch (InterruptedException | ExecutionException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    private void compare(LogInfo source, InMemoryGroup group) throws IOException {
+        PageReader pages = group.member.logs().pages();
+        LogInfo copy = pages.state().logs().describe(source.name()).orElseThrow();
+        ModelLog log = scene.model.log(source.id());
+        check(
+                List.of(copy.startOffset(), copy.endOffset(), copy.createdMs())
+                        .equals(List.of(source.startOffset(), source.endOffset(), source.createdMs())),
+                RULE,
+                () -> copy + " for " + source);
+        RestoredRecords.read(copy, offset -> {
+                    RecordPage page = pages.read(
+                                    copy.id(), new PageReader.Query(offset, copy.endOffset(), 1000, 1 << 20, null))
+                            .orElseThrow();
+                    for (RecordPage.Run run : page.runs()) {
+                        ModelRecord record = log.records.get(run.baseOffset());
+                        check(
+                                Math.abs(record.appendedMs - run.timestampMs())
+                                        <= scene.model.clocks.slackSince(record.appendedIndex),
+                                RULE,
+                                () -> record + " has the time " + run.timestampMs());
+                    }
+                    return page;
+                })
+                .compare(RULE, log, index, losses);
+        Map<String, String> found = StateFields.ofCopy(pages.state(), copy.id());
+        Map<String, String> wanted = StateFields.ofCopy(expected.expected, source.id());
+        check(
+                found.equals(wanted),
+                RULE,
+                () -> source.name() + " and the model at index " + index + " are " + Maps.difference(found, wanted));
+    }
+
+    /** The model's replica has no files, so this looks at the keys in its heap. */
+    private void compareKeys(LogStateMachine model, LogStateMachine state, LogInfo first) {
+        long scope = state.logs().describe(first.name()).orElseThrow().id();
+        var export = new LogExport(model);
+        Set<FirstAppend> found = new HashSet<>(new LogExport(state).recentKeys());
+        for (FirstAppend stored : export.recentKeys()) {
+            FirstAppend key = export.visible(stored);
+            boolean due = key.timestampMs() >= first.createdMs() && key.timestampMs() <= first.lastAppendMs();
+            check(
+                    !due
+                            || found.contains(new FirstAppend(
+                                    key.id().restoredInto(scope),
+                                    key.contentHash(),
+                                    key.firstOffset(),
+                                    key.timestampMs(),
+                                    key.expiresMs())),
+                    RULE,
+                    () -> key + " is missing");
+        }
+    }
+}

@@ -1,0 +1,148 @@
+package io.walnut.simulation.operator;
+
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.LogsById;
+import java.lang.reflect.Field;
+import java.lang.reflect.Modifier;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * Lists every field of a state by its path. A field is compared unless it is named here with a reason, so a restore cannot forget one that is
+ * added later.
+ */
+final class StateFields {
+    /** These follow from the rest, or say where a member has its batches. The records are compared one by one. */
+    private static final Set<String> LOCAL = Set.of(
+            "BatchIndex.*",
+            "LogState.neededLsn",
+            "LogState.heapPlace",
+            "OffsetRanges.*",
+            "RecentKeyWrites.ring",
+            "LogStateMachine.byName",
+            "LogStateMachine.images",
+            "LogStateMachine.byId",
+            "LogStateMachine.needed",
+            "LogStateMachine.batchesInHeap",
+            "LogStateMachine.files",
+            "LogStateMachine.heapLimit",
+            "LogStateMachine.wakeMaintenance",
+            "LogStateMachine.withRemovals",
+            "LogStateMachine.lacksLayers",
+            "LogStateMachine.listeners",
+            "LogStateMachine.violations",
+            "LogStateMachine.nextLsn",
+            "LogStateMachine.begunLsn",
+            "LogStateMachine.catalogVersion",
+            "LogStateMachine.otherCatalogChanges",
+            "LogStateMachine.creations",
+            "BatchCommands.unpacked",
+            "TopicGuess.*",
+            "DueLogs.*",
+            "LogsById.*",
+            "NeededLsns.*",
+            "BatchCommands.batchesInHeap",
+            "AccessTable.version",
+            "DeletedLogs.logs",
+            "DeletedLogs.recoverable");
+
+    /** A restored cluster forgets transactional ids with their producers, and has its own copies of the packs. Other rules compare these. */
+    private static final Set<String> NOT_IN_A_CLUSTER =
+            Set.of("TransactionTable.*", "LogState.packedProducers", "ArchiveIndex.*", "Extras.archived");
+
+    /** The table in docs/operate/backup.md says that {@code restore-log} changes these. The test's cluster has no archive. */
+    private static final Set<String> NOT_IN_A_COPY = Set.of(
+            "LogState.id",
+            "LogState.createdMs",
+            "Extras.keyScopes",
+            "Extras.archived",
+            "LogPolicy.keepLocalMs",
+            "LogPolicy.keepLocalBytes",
+            "CursorState.owner",
+            "CursorState.leaseEpoch",
+            "CursorState.leaseExpiresMs",
+            "Cursors.heapBytes");
+
+    private final Map<String, String> fields = new TreeMap<>();
+    private final Set<String> ignored = new HashSet<>(LOCAL);
+
+    private StateFields(Set<String> alsoIgnored) {
+        ignored.addAll(alsoIgnored);
+    }
+
+    static Map<String, String> ofCluster(LogStateMachine state) {
+        var all = new StateFields(NOT_IN_A_CLUSTER);
+        all.addFields("state", state);
+        logs(state).storedInOrder(0).forEachRemaining(log -> all.addFields("log " + log.id, withExtras(log)));
+        return all.fields;
+    }
+
+    static Map<String, String> ofCopy(LogStateMachine state, long logId) {
+        var all = new StateFields(NOT_IN_A_COPY);
+        all.addFields("log", withExtras(logs(state).stored(logId)));
+        all.fields.keySet().removeIf(path -> path.contains(".topic.settings[KEEP_LOCAL_"));
+        return all.fields;
+    }
+
+    /** A log without settings may or may not have the object that holds them. */
+    private static LogState withExtras(LogState log) {
+        LogState copy = log.copy();
+        var _ = copy.deletedMs();
+        return copy;
+    }
+
+    private static LogsById logs(LogStateMachine state) {
+        try {
+            return (LogsById) read(LogStateMachine.class.getDeclaredField("byId"), state);
+        } catch (NoSuchFieldException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    private void addFields(String path, Object owner) {
+        for (Class<?> type = owner.getClass(); type.getName().startsWith("io.walnut."); type = type.getSuperclass()) {
+            for (Field field : type.getDeclaredFields()) {
+                if (!Modifier.isStatic(field.getModifiers())
+                        && !ignored.contains(type.getSimpleName() + ".*")
+                        && !ignored.contains(type.getSimpleName() + "." + field.getName())) {
+                    add(path + "." + field.getName(), read(field, owner));
+                }
+            }
+        }
+    }
+
+    private void add(String path, Object value) {
+        switch (value) {
+            case null -> {}
+            case LogStateMachine _ -> {}
+            case OffsetRanges ranges -> fields.put(path, ranges.toString());
+            case Map<?, ?> map -> map.forEach((key, each) -> add(path + "[" + key + "]", each));
+            case Set<?> set ->
+                fields.put(
+                        path,
+                        set.stream().map(String::valueOf).sorted().toList().toString());
+            case Collection<?> list -> fields.put(path, list.toString());
+            case Enum<?> constant -> fields.put(path, constant.name());
+            case Object array
+            when array.getClass().isArray() -> fields.put(path, Arrays.deepToString(new Object[] {array}));
+            case Object part when part.getClass().isHidden() -> {}
+            case Object part when part.getClass().getName().startsWith("io.walnut.") -> addFields(path, part);
+            default -> fields.put(path, value.toString());
+        }
+    }
+
+    private static Object read(Field field, Object owner) {
+        try {
+            field.setAccessible(true);
+            return field.get(owner);
+        } catch (IllegalAccessException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+}

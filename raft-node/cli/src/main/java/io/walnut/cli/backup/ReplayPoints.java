@@ -1,0 +1,97 @@
+package io.walnut.cli.backup;
+
+import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.wal.logs.BackupMark;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/** Finds out, while a backup is made, whether it continues the one before, and how far its entries lead from there. Thread-safe. */
+final class ReplayPoints {
+    private final Archive archive;
+    private final @Nullable Backup earlier;
+    private final long earlierIndex;
+    private final long index;
+    private final Path scratch;
+    private final Map<String, BackupEntries.Whole> bySegment = new ConcurrentHashMap<>();
+
+    /** @param index the last entry of the new backup */
+    ReplayPoints(Archive archive, @Nullable Backup earlier, long index, Path scratch) {
+        this.archive = archive;
+        this.earlier = earlier;
+        this.earlierIndex = earlier == null ? -1 : id(earlier).index();
+        this.index = index;
+        this.scratch = scratch;
+    }
+
+    private static BackupId id(Backup backup) {
+        return BackupId.parse(backup.id()).orElseThrow();
+    }
+
+    /** Looks at a file while it is on the local disk. */
+    void add(Path file, long fromLsn, long toLsn) throws IOException {
+        long from = Math.max(fromLsn, earlierIndex + 1);
+        long to = Math.min(toLsn, index + 1);
+        if (from < to) {
+            Path directory = scratch.resolve("entries-" + file.getFileName());
+            try (var entries = new BackupEntries(archive, directory)) {
+                bySegment.put(String.valueOf(file.getFileName()), entries.wholeEntries(file, from, to));
+            } finally {
+                DurableFiles.deleteTree(directory);
+            }
+        }
+    }
+
+    /** @param marks those in the image of the backup */
+    Backup.Replay of(Backup backup, List<BackupMark> marks) throws IOException, InterruptedException {
+        String line = backup.id();
+        if (earlier != null) {
+            long fingerprint = earlier.fingerprint();
+            // Without a mark, the earlier backup was made with an older state or without a leader, or was interrupted
+            // at its very end.
+            if (marks.stream().noneMatch(mark -> mark.fingerprint() == fingerprint)
+                    && !BackupOverlap.compare(archive, id(earlier), backup).proven()) {
+                return new Backup.Replay(line, index, index, 0);
+            }
+            Backup.Replay before = earlier.replay();
+            line = before == null ? earlier.id() : before.line();
+        }
+        long next = earlierIndex + 1;
+        long lastMs = 0;
+        List<Backup.Stored> segments = backup.segments();
+        for (int i = 0; i < segments.size() && next <= index; i++) {
+            Backup.Stored segment = segments.get(i);
+            // Where segments overlap, the later one counts.
+            long end = Math.min(
+                    segment.toLsn(),
+                    i + 1 < segments.size() ? segments.get(i + 1).fromLsn() : index + 1);
+            if (end > next) {
+                BackupEntries.Whole whole =
+                        segment.fromLsn() > next ? new BackupEntries.Whole(next, 0) : whole(segment);
+                next = Math.min(end, whole.endLsn());
+                lastMs = Math.max(lastMs, whole.lastMs());
+                if (next < end) {
+                    break;
+                }
+            }
+        }
+        return new Backup.Replay(
+                line, earlierIndex, next - 1, next > index ? Math.max(lastMs, backup.completeMs()) : lastMs);
+    }
+
+    /** The last segment of the earlier backup can have some later entries, and is not downloaded again. */
+    private BackupEntries.Whole whole(Backup.Stored segment) throws IOException, InterruptedException {
+        if (!bySegment.containsKey(segment.file().name())) {
+            Path file =
+                    archive.fetch(List.of(segment), scratch.resolve("known")).getFirst();
+            add(file, segment.fromLsn(), segment.toLsn());
+            Files.delete(file);
+        }
+        return Objects.requireNonNull(bySegment.get(segment.file().name()));
+    }
+}

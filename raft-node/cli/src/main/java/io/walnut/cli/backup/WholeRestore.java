@@ -1,0 +1,253 @@
+package io.walnut.cli.backup;
+
+import com.google.common.hash.Hashing;
+import com.google.protobuf.ByteString;
+import io.walnut.client.WalnutException;
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.keys.IdempotencyLog;
+import io.walnut.node.service.append.RestoreOperations;
+import io.walnut.protocol.admin.v1.BeginRestoreRequest;
+import io.walnut.protocol.admin.v1.BeginRestoreResponse;
+import io.walnut.protocol.admin.v1.FinishRestoreRequest;
+import io.walnut.protocol.admin.v1.ImportKeysRequest;
+import io.walnut.protocol.admin.v1.ImportStateRequest;
+import io.walnut.protocol.admin.v1.RecoveryServiceGrpc;
+import io.walnut.protocol.admin.v1.RestoreTarget;
+import io.walnut.protocol.v1.CreateLogRequest;
+import io.walnut.protocol.v1.LogServiceGrpc;
+import io.walnut.text.Printable;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.command.FirstAppend;
+import io.walnut.wal.logs.machine.LogExport;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+
+/** Copies a log, or all partitions of a topic, from a backup into a running cluster, with all that they had. See ADR 51. For one thread. */
+final class WholeRestore {
+    /** What stays local while an archived log is filled, unless its own settings say so. */
+    private static final long LOCAL_BYTES = 64 << 20;
+
+    private static final int STATE_BYTES = 1 << 20;
+    private static final String DEAD_LETTER_SUFFIX = ".dead-letters";
+
+    private final BackupState backup;
+    private final LogStateMachine state;
+    private final String oldName;
+    private final List<LogInfo> sources;
+
+    private final ClusterCalls cluster;
+    private final RestoreTarget target;
+    private final PrintWriter err;
+
+    /**
+     * What the operator has chosen.
+     *
+     * @param skipTo the records of a single log below this offset that are not copied yet become a gap
+     * @param keepExpired whether to leave out the limit on age
+     */
+    record Choices(long skipTo, boolean skipLost, boolean keepExpired, long nowMs) {}
+
+    WholeRestore(BackupState backup, String oldName, ClusterCalls cluster, String newName, PrintWriter err) {
+        backup.upgrade();
+        this.backup = backup;
+        this.state = backup.state();
+        this.oldName = oldName;
+        this.sources = backup.logsOf(oldName);
+        this.cluster = cluster;
+        this.err = err;
+        String identity = backup.backup().cluster() + "/" + backup.backup().history() + "/" + backup.index() + "/"
+                + sources.getFirst().id();
+        this.target = RestoreTarget.newBuilder()
+                .setName(newName)
+                .setPartitions(sources.getFirst().name().equals(oldName) ? 0 : sources.size())
+                .setSource(Hashing.sha256()
+                        .hashString(identity, StandardCharsets.UTF_8)
+                        .asLong())
+                .build();
+    }
+
+    /** Returns the number of records that this run has copied. */
+    long run(Choices choices) throws IOException {
+        if (choices.skipTo != 0 && sources.size() > 1) {
+            throw new IOException("--skip-to applies to one log, but the topic has " + sources.size()
+                    + " partitions; use --skip-lost");
+        }
+        if (choices.skipTo < 0 || choices.skipTo > sources.getFirst().endOffset()) {
+            throw new IOException("--skip-to is " + choices.skipTo + "; expected an offset up to the end of the log, "
+                    + sources.getFirst().endOffset());
+        }
+        BeginRestoreResponse begun = begin();
+        List<RecordCopy.Progress> logs = IntStream.range(0, sources.size())
+                .mapToObj(number -> new RecordCopy.Progress(
+                        sources.get(number), begun.getLogIds(number), begun.getEndOffsets(number)))
+                .toList();
+        if (choices.skipTo > logs.getFirst().read) {
+            say("leaving out the offsets from " + logs.getFirst().read + " to " + (choices.skipTo - 1));
+            logs.getFirst().read = choices.skipTo;
+        }
+        boolean ordered = sources.size() > 1
+                && sources.stream()
+                        .anyMatch(log -> state.logs().policy(log.id()).compactByKey());
+        long records = new RecordCopy(
+                        backup, cluster, target, ordered, choices.skipLost ? lost -> say("leaving out " + lost) : null)
+                .run(logs);
+        copyKeys(choices.nowMs);
+        Map<Setting, Long> changes = changes(choices, begun.getArchives());
+        Set<String> deadLetterLogs = new TreeSet<>();
+        for (RecordCopy.Progress log : logs) {
+            sendState(log.targetId, new LogExport(state).stateOf(log.source.id(), changes, old -> {
+                        deadLetterLogs.add(deadLetterLog(old));
+                        return deadLetterLog(old);
+                    }));
+        }
+        deadLetterLogs.forEach(this::createIfAbsent);
+        var _ = cluster.call(
+                RecoveryServiceGrpc.getFinishRestoreMethod(),
+                FinishRestoreRequest.newBuilder()
+                        .setTarget(target)
+                        .setFirstLogId(begun.getLogIds(0))
+                        .build());
+        return records;
+    }
+
+    /** The settings for storage come first, because the logs may not fit on the disks without them. */
+    private BeginRestoreResponse begin() throws IOException {
+        var request = BeginRestoreRequest.newBuilder().setTarget(target);
+        for (LogInfo log : sources) {
+            LogPolicy policy = state.logs().policy(log.id());
+            request.addLogsBuilder()
+                    .setStartOffset(log.startOffset())
+                    .setCompression(policy.codec())
+                    .setKeepLocalMs(policy.keepLocalMs())
+                    .setKeepLocalBytes(
+                            policy.keepLocalBytes() == 0 && policy.keepLocalMs() == 0 && isArchived(log)
+                                    ? LOCAL_BYTES
+                                    : policy.keepLocalBytes());
+        }
+        try {
+            return cluster.call(RecoveryServiceGrpc.getBeginRestoreMethod(), request.build());
+        } catch (WalnutException.Refused e) {
+            throw new IOException(e.getMessage(), e); // exits with 1, as with an older state
+        }
+    }
+
+    private boolean isArchived(LogInfo log) {
+        return !state.archive().extents(log.id()).isEmpty();
+    }
+
+    /** Returns the settings that the new logs cannot keep. */
+    private Map<Setting, Long> changes(Choices choices, boolean archives) {
+        Map<Setting, Long> changes = new EnumMap<>(Setting.class);
+        if (!archives
+                && sources.stream()
+                        .anyMatch(log -> state.logs().policy(log.id()).archives())) {
+            say("all records of '" + target.getName() + "' stay local, because the cluster has no tier.location");
+            changes.putAll(Map.of(Setting.KEEP_LOCAL_MS, 0L, Setting.KEEP_LOCAL_BYTES, 0L));
+        }
+        long all = 0;
+        long expired = 0;
+        for (LogInfo log : sources) {
+            long ageMs = state.logs().settings(log.id()).maxAgeMs();
+            all += log.endOffset() - log.startOffset();
+            expired += ageMs == 0
+                    ? 0
+                    : state.batches().offsetAt(log.id(), choices.nowMs - ageMs).orElseThrow() - log.startOffset();
+        }
+        if (choices.keepExpired || (expired > 0 && expired == all)) {
+            changes.put(Setting.MAX_AGE_MS, 0L);
+            say("'" + target.getName() + "' gets no --max-age"
+                    + (choices.keepExpired ? "" : ", because all its records are older than that")
+                    + "; set one with 'walnut log alter'");
+        } else if (expired > 0) {
+            say("warning: about " + expired + " of " + all + " records are older than the --max-age of '"
+                    + target.getName() + "', and expire at once; to keep them, restore with --keep-expired");
+        }
+        return changes;
+    }
+
+    /** Under another name, the dead letters go to a new log, because the old one belongs to the source, which may still exist. */
+    private String deadLetterLog(String old) {
+        return target.getName().equals(oldName) ? old : target.getName() + DEAD_LETTER_SUFFIX;
+    }
+
+    private void createIfAbsent(String log) {
+        try {
+            var _ = cluster.call(
+                    LogServiceGrpc.getCreateLogMethod(),
+                    CreateLogRequest.newBuilder().setName(log).setIfAbsent(true).build());
+        } catch (WalnutException.Refused e) {
+            // It is a topic.
+        }
+    }
+
+    private void sendState(long logId, byte[] bytes) {
+        for (int position = 0; position < bytes.length; position += STATE_BYTES) {
+            var _ = cluster.call(
+                    RecoveryServiceGrpc.getImportStateMethod(),
+                    ImportStateRequest.newBuilder()
+                            .setTarget(target)
+                            .setLogId(logId)
+                            .setPosition(position)
+                            .setState(ByteString.copyFrom(
+                                    bytes, position, Math.min(STATE_BYTES, bytes.length - position)))
+                            .build());
+        }
+    }
+
+    /** A key is known only by a hash, so this takes those of all logs from the time in which these ones got records. */
+    private void copyKeys(long nowMs) throws IOException {
+        long fromMs = sources.stream().mapToLong(LogInfo::createdMs).min().orElseThrow();
+        long toMs = sources.stream().mapToLong(LogInfo::lastAppendMs).max().orElseThrow();
+        var export = new LogExport(state);
+        var request = ImportKeysRequest.newBuilder().setTarget(target);
+        Consumer<FirstAppend> copy = stored -> {
+            FirstAppend key = export.visible(stored);
+            if (key.timestampMs() >= fromMs && key.timestampMs() <= toMs && key.expiresMs() > nowMs) {
+                request.addKeysBuilder()
+                        .setIdHigh(key.id().high())
+                        .setIdLow(key.id().low())
+                        .setContentHash(key.contentHash())
+                        .setFirstOffset(key.firstOffset())
+                        .setTimestampMs(key.timestampMs())
+                        .setExpiresMs(key.expiresMs());
+            }
+            if (request.getKeysCount() == RestoreOperations.MAX_KEYS) {
+                sendKeys(request);
+            }
+        };
+        LogInfo stored = state.keys().idempotencyLog().orElse(null);
+        for (long offset = stored == null
+                        ? 0
+                        : state.batches().offsetAt(stored.id(), fromMs).orElseThrow();
+                stored != null && offset < stored.endOffset(); ) {
+            RecordPage page = backup.read(stored, offset, stored.endOffset(), true);
+            page.runs().forEach(run -> IdempotencyLog.decodeAll(run).forEach(copy));
+            offset = page.nextOffset();
+        }
+        export.recentKeys().forEach(copy);
+        sendKeys(request);
+    }
+
+    private void sendKeys(ImportKeysRequest.Builder request) {
+        if (request.getKeysCount() > 0) {
+            var _ = cluster.call(RecoveryServiceGrpc.getImportKeysMethod(), request.build());
+            request.clearKeys();
+        }
+    }
+
+    private void say(String text) {
+        err.println(Printable.of("walnut: " + text));
+        err.flush();
+    }
+}

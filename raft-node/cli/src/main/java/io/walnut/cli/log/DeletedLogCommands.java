@@ -1,0 +1,129 @@
+package io.walnut.cli.log;
+
+import io.walnut.cli.options.ClientCommand;
+import io.walnut.cli.output.BadInputException;
+import io.walnut.cli.output.Terminal;
+import io.walnut.client.DeletedLog;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code walnut log undelete} and {@code walnut log purge}. */
+final class DeletedLogCommands {
+    static final List<String> COLUMNS =
+            List.of("name", "id", "partitions", "records", "bytes", "deleted", "kept_until");
+
+    private DeletedLogCommands() {}
+
+    static Map<String, @Nullable Object> row(DeletedLog log) {
+        Map<String, @Nullable Object> row = new LinkedHashMap<>();
+        row.put("name", log.name());
+        row.put("id", log.id());
+        row.put("partitions", log.partitions() == 0 ? null : log.partitions());
+        row.put("records", log.recordCount());
+        row.put("bytes", log.bytes());
+        row.put("deleted", log.deleted().toString());
+        row.put("kept_until", log.keptUntil().toString());
+        return row;
+    }
+
+    /** Returns the deleted logs of a name, oldest first. */
+    private static List<DeletedLog> find(Walnut walnut, String name, @Nullable Long id) throws BadInputException {
+        List<DeletedLog> found = walnut.listDeleted(name).stream()
+                .filter(log -> log.name().equals(name) && (id == null || id == log.id()))
+                .toList();
+        if (found.isEmpty()) {
+            throw new BadInputException(
+                    "no deleted log or topic '" + name + "'" + (id == null ? "" : " with the id " + id)
+                            + " is kept; see 'walnut log ls --deleted'. After storage.keep-deleted, or once space has run short, only 'walnut backup restore-log' can bring it back");
+        }
+        return found;
+    }
+
+    @Command(
+            name = "undelete",
+            mixinStandardHelpOptions = true,
+            description = "Bring back a deleted log or topic, with all that it had.")
+    static final class Undelete extends ClientCommand {
+        @Parameters(paramLabel = "LOG", description = "Name of the deleted log or topic.")
+        String log;
+
+        @Option(names = "--as", paramLabel = "NAME", description = "Give it another name.")
+        @Nullable
+        String as;
+
+        @Option(
+                names = "--id",
+                paramLabel = "ID",
+                description = "Choose among several of that name; see 'walnut log ls --deleted'.")
+        @Nullable
+        Long id;
+
+        Undelete(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        protected void run(Walnut walnut) throws IOException {
+            List<DeletedLog> all = find(walnut, log, id);
+            List<DeletedLog> withRecords =
+                    all.stream().filter(each -> each.recordCount() > 0).toList();
+            if (withRecords.size() > 1) {
+                throw new BadInputException("several deleted logs are called '" + log + "'; choose one with --id: "
+                        + withRecords.stream()
+                                .map(each -> each.id() + " (" + each.recordCount() + " records, deleted at "
+                                        + each.deleted() + ")")
+                                .collect(Collectors.joining(", ")));
+            }
+            DeletedLog chosen = withRecords.isEmpty() ? all.getLast() : withRecords.getFirst();
+            String name = as == null ? log : as;
+            try {
+                walnut.undelete(chosen, name);
+            } catch (WalnutException.LogExists e) {
+                terminal.err()
+                        .println(
+                                "walnut: the name is taken; choose another one with --as, or first remove the log that has it");
+                throw e;
+            }
+            Map<String, @Nullable Object> row = row(chosen);
+            row.put("name", name);
+            row.remove("kept_until");
+            client.output.print(terminal, row);
+        }
+    }
+
+    @Command(
+            name = "purge",
+            mixinStandardHelpOptions = true,
+            description = "Make the deletion of a log or topic final now, which frees its space.")
+    static final class Purge extends ClientCommand {
+        @Parameters(paramLabel = "LOG", description = "Name of the deleted log or topic.")
+        String log;
+
+        @Option(names = "--id", paramLabel = "ID", description = "Purge only this one of several with that name.")
+        @Nullable
+        Long id;
+
+        Purge(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        protected void run(Walnut walnut) throws IOException {
+            List<DeletedLog> all = find(walnut, log, id);
+            all.forEach(walnut::purge);
+            client.output.print(
+                    terminal,
+                    COLUMNS.subList(0, COLUMNS.size() - 1),
+                    all.stream().map(DeletedLogCommands::row).toList());
+        }
+    }
+}

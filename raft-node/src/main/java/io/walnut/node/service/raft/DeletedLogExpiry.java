@@ -1,0 +1,97 @@
+package io.walnut.node.service.raft;
+
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.raft.RaftMember;
+import io.walnut.node.raft.transport.FollowerFields;
+import io.walnut.wal.logs.RecoverableLog;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.DeletedLogs;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.Predicate;
+
+/** Decides at the leader how long deleted logs stay. Deleting a log must remain a way out of a full disk or heap. */
+public final class DeletedLogExpiry {
+    private static final int LOGS_PER_COMMAND = 1_000;
+
+    /** While space is short, the older half of the deletions goes after each such pause, during which the last purge frees its space. */
+    private static final long PAUSE_MS = 10_000;
+
+    private final RaftMember group;
+    private final FreeSpaceGuard freeSpace;
+    private final HeapGuard heap;
+    private final NodeConfig config;
+
+    /** Used only by {@link #due}. */
+    private long shortenedMs;
+
+    DeletedLogExpiry(RaftMember group, FreeSpaceGuard freeSpace, HeapGuard heap, NodeConfig config) {
+        this.group = group;
+        this.freeSpace = freeSpace;
+        this.heap = heap;
+        this.config = config;
+    }
+
+    /** With a deadline for erasure, archived records have no time to spare. Without one, they stay at least as long as unused packs. */
+    long keepMs(boolean hasArchived) {
+        long keepMs = config.keepDeleted().toMillis();
+        if (config.eraseWithin().isPositive()) {
+            return hasArchived ? 0 : Math.min(keepMs, config.eraseWithin().toMillis() / 4);
+        }
+        return hasArchived && keepMs > 0
+                ? Math.max(keepMs, config.tier().deleteDelay().toMillis())
+                : keepMs;
+    }
+
+    /** Returns whether all deleted logs must go at once. */
+    boolean isFull() {
+        return freeSpace.isFull()
+                || heap.usage().bytes() >= heap.smallestLimit().bytes();
+    }
+
+    private boolean isNearlyFull() {
+        return group.isShortOfSpace()
+                || group.followers().values().stream().anyMatch(FollowerFields::storageFull)
+                || heap.smallestLimit().isNearlyReached(heap.usage());
+    }
+
+    /** Returns the command that is due. For one thread. */
+    public Optional<Command> due(DeletedLogs deleted, OptionalLong nowMs) {
+        if (deleted.hasUnrecoverable()
+                && (config.tierStore().isEmpty() || isFull())) { // without a store, no sweep would forget them
+            return Optional.of(new Command.ForgetDeletedLogs());
+        }
+        long oldestMs = deleted.oldestMs().orElse(-1);
+        if (oldestMs < 0) {
+            return Optional.empty();
+        }
+        if (isFull()) {
+            return purge(deleted, Long.MAX_VALUE, _ -> true);
+        }
+        if (nowMs.isEmpty()) {
+            return Optional.empty();
+        }
+        long now = nowMs.getAsLong();
+        if (Math.abs(now - shortenedMs) >= PAUSE_MS && isNearlyFull()) {
+            shortenedMs = now;
+            return purge(deleted, oldestMs + Math.max(0, now - oldestMs) / 2, _ -> true);
+        }
+        return purge(
+                deleted,
+                now - Math.min(keepMs(true), keepMs(false)),
+                log -> now - log.deletedMs() >= keepMs(log.hasArchived()));
+    }
+
+    private static Optional<Command> purge(DeletedLogs deleted, long upToMs, Predicate<RecoverableLog> isDue) {
+        List<RecoverableLog> due = deleted.recoverableUpTo(upToMs)
+                .filter(isDue)
+                .limit(LOGS_PER_COMMAND)
+                .toList();
+        return due.isEmpty()
+                ? Optional.empty()
+                : Optional.of(new Command.Purge(
+                        due.getLast().deletedMs(),
+                        due.stream().map(RecoverableLog::id).toList()));
+    }
+}

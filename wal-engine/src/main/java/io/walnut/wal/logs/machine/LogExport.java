@@ -1,0 +1,66 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.QueueSettings;
+import io.walnut.wal.logs.TopicState;
+import io.walnut.wal.logs.command.FirstAppend;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.image.Image;
+import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.LogsByName;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.UnaryOperator;
+
+/** Reads what a restore needs beside the records. For a state that was loaded from a backup, and that no command changes meanwhile. */
+public record LogExport(LogStateMachine state) {
+    /**
+     * Returns the state of a log for {@link Command.ImportState}.
+     *
+     * @param changes replace its settings
+     * @param deadLetterLog maps the names of the logs to which its queues send dead letters
+     */
+    public byte[] stateOf(long logId, Map<Setting, Long> changes, UnaryOperator<String> deadLetterLog) {
+        LogState source = Objects.requireNonNull(state.byId.get(logId));
+        var copy = new LogState(source.id, LogsByName.bytes(source.name()), 0);
+        copy.restore(source.startOffset(), source.endOffset(), 0);
+        copy.adopt(source, state.rewinds()::visible);
+        copy.setKeyScopes(source.keyScopes().isEmpty() ? List.of(source.id) : source.keyScopes());
+        copy.configure(changes);
+        copy.queues().values().forEach(queue -> queue.configure(mapped(queue.settings(), deadLetterLog)));
+        TopicState topic = source.topic().withSettings(changes);
+        for (var queue : source.topic().queues().entrySet()) {
+            topic = topic.withQueue(queue.getKey(), mapped(queue.getValue(), deadLetterLog));
+        }
+        copy.setTopic(topic);
+        return Image.encode(copy);
+    }
+
+    private static QueueSettings mapped(QueueSettings queue, UnaryOperator<String> deadLetterLog) {
+        return queue.deadLetterLog().isEmpty()
+                ? queue
+                : new QueueSettings(
+                        queue.lockMs(),
+                        queue.maxAttempts(),
+                        queue.backoffMs(),
+                        queue.delayMs(),
+                        deadLetterLog.apply(queue.deadLetterLog()));
+    }
+
+    /** Returns the first appends that are in the heap, oldest first. The others are in {@link Keys#idempotencyLog}. */
+    public List<FirstAppend> recentKeys() {
+        return state.keys.idempotency.recent();
+    }
+
+    /** Converts the times of a first append for {@link Command.ImportKeys}. */
+    public FirstAppend visible(FirstAppend stored) {
+        long timeMs = state.rewinds().visible(stored.timestampMs());
+        return new FirstAppend(
+                stored.id(),
+                stored.contentHash(),
+                stored.firstOffset(),
+                timeMs,
+                Compaction.after(timeMs, stored.expiresMs() - stored.timestampMs()));
+    }
+}

@@ -1,0 +1,81 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.TopicState;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.state.LogState;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** Gives a name to logs that have records already: those that were deleted, and those of a restore. Used by the applying thread. */
+record Publishing(LogStateMachine state) {
+    /**
+     * Returns why logs cannot have a name.
+     *
+     * @param partitions 0 for a single log
+     * @param replaces whether the logs that have never had a record give way
+     */
+    Optional<Result> refuse(String name, int partitions, boolean replaces) {
+        var series = new LogSeries(name, Command.ANY_LOG, partitions);
+        Optional<String> problem = LogName.problem(series.logName(Math.max(0, partitions - 1)));
+        if (problem.isPresent()) {
+            return Optional.of(LogStateMachine.rejected(Reason.INVALID_NAME, problem.get()));
+        }
+        List<LogState> inTheWay = inTheWay(series);
+        Optional<Result> taken = inTheWay.stream()
+                .filter(log -> !replaces || log.endOffset() > 0 || log.info().sealed())
+                .findFirst()
+                .map(LogStateMachine::exists);
+        return partitions > 0 || !inTheWay.isEmpty() ? taken : state.topicCommands.refuseCreation(name, Map.of());
+    }
+
+    /** For a topic, this includes the numbered logs that would join it. */
+    private List<LogState> inTheWay(LogSeries series) {
+        List<LogState> found = new ArrayList<>();
+        Optional.ofNullable(state.log(series.name())).ifPresent(found::add);
+        for (int number = 0; series.count() > 0; number++) {
+            LogState log = state.log(series.logName(number));
+            if (log != null) {
+                found.add(log);
+            } else if (number >= series.count()) {
+                break;
+            }
+        }
+        return found;
+    }
+
+    /** The logs must have no name, and {@link #refuse} must have accepted the new one. */
+    void publish(List<LogState> logs, String name, int partitions) {
+        var series = new LogSeries(name, Command.ANY_LOG, partitions);
+        List<LogState> replaced = inTheWay(series);
+        LogState first = logs.getFirst();
+        TopicState topic = first.topic();
+        if (partitions == 0 && !replaced.isEmpty()) {
+            topic = replaced.getFirst().topic();
+        } else if (partitions == 0
+                && (LogName.partitionNumber(name) != 0 || state.log(LogName.parent(name) + "/1") != null)) {
+            topic = TopicState.SINGLE;
+        }
+        for (LogState log : replaced) {
+            state.byId.beforeChange(log);
+            Result _ = state.delete(log);
+        }
+        for (int number = 0; number < logs.size(); number++) {
+            state.byName.rename(logs.get(number), series.logName(number));
+        }
+        first.setTopic(topic);
+        if (partitions == 0) {
+            state.topicCommands.join(first, !replaced.isEmpty());
+        } else {
+            logs.reversed()
+                    .forEach(state.byName::put); // a concurrent reader that finds the first log finds all of them
+        }
+        state.keys.writes.forget();
+        state.namesChanged(logs.size());
+    }
+}
