@@ -3,6 +3,7 @@ package io.walnut.wal.logs.command;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
@@ -120,6 +121,34 @@ public class CommandTest {
                     List.of(),
                     List.of(new Settlement(2, "q", 3, 4, 5, Settlement.Outcome.DEAD_LETTER, -1, "")))));
 
+    private static final String SERIES_HEX = " 0100000000000000 02000000 010074 ";
+
+    /** The commands for topics, deletions and restores. */
+    public static final Map<String, Command> KINDS_FROM_54 = new TreeMap<>(Map.ofEntries(
+            Map.entry("0136" + SERIES_HEX + "01", new Command.DeclareTopic(SERIES, true)),
+            Map.entry("0137" + SERIES_HEX + "0500000000000000", new Command.FenceTopic(SERIES, 5)),
+            Map.entry(
+                    "013b" + SERIES_HEX + "02000000 0300000000000000 0400000000000000",
+                    new Command.TrimSeries(SERIES, List.of(3L, 4L))),
+            Map.entry(
+                    "013c 0100000000000000 01000000 0100000000000000 0300000000000000",
+                    new Command.Supersede(
+                            1, new OffsetRanges.Builder().add(1, 3).build())),
+            Map.entry("013d 0500000000000000" + SERIES_HEX + "0600000000000000", new Command.SoftDelete(5, SERIES, 6)),
+            Map.entry("013e 0100000000000000 010075", new Command.Undelete(1, "u")),
+            Map.entry("013f 0500000000000000 01000000 0100000000000000", new Command.Purge(5, List.of(1L))),
+            Map.entry(
+                    "0140 0100000000000000 0200000000000000 0300000000000000 0400000000000000",
+                    new Command.MarkBackup(new BackupMark(1, 2, 3, 4))),
+            Map.entry(
+                    "0141 0500000000000000 01000000 08 0400000000000000 0500000000000000 0100000000000000 0000000000000000 00000000 0000000000000000 01000000 03000000 01000000 09 01000000 0600000000000000",
+                    new Command.Import(5, List.of(new AppendItem(1, 0, 0, 0, 1, 3, TIMED.bytes(), 4, 5)), List.of(6L))),
+            Map.entry("0142 0100000000000000 02000000 01000000 09", new Command.ImportState(1, 2, TIMED.bytes())),
+            Map.entry(
+                    "0143 0100000000000000 0100000000000000 0200000000000000 0300000000000000 0400000000000000 0500000000000000 0600000000000000",
+                    new Command.ImportKeys(List.of(new FirstAppend(new KeyHash(1, 2), 3, 4, 5, 6)))),
+            Map.entry("0144" + SERIES_HEX + "010075 00", new Command.FinishRestore(SERIES, "u", false))));
+
     private static final List<Command> ALL = List.of(
             new Command.Create(5, "a/b"),
             new Command.Seal("a/b", Command.ANY_LOG),
@@ -225,6 +254,16 @@ public class CommandTest {
             assertThat(hex(command)).isEqualTo(each.getKey().replace(" ", ""));
             assertThat(Command.decode(command.encode())).isEqualTo(command);
             assertThat(command.stateVersion()).isEqualTo(4);
+        }
+    }
+
+    @Test
+    void theKindsFrom54HaveTheBytesOfTheFormatAndNeedVersion5() throws Exception {
+        for (Map.Entry<String, Command> each : KINDS_FROM_54.entrySet()) {
+            Command command = each.getValue();
+            assertThat(hex(command)).isEqualTo(each.getKey().replace(" ", ""));
+            assertThat(Command.decode(command.encode())).isEqualTo(command);
+            assertThat(command.stateVersion()).isEqualTo(5);
         }
     }
 

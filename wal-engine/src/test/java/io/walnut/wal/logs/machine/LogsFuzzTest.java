@@ -38,7 +38,11 @@ class LogsFuzzTest {
                             new AppendItem(1, 9, 3, 0, 2, -1, ByteBuffer.wrap(new byte[] {7, 8, 9})))));
 
     static Stream<byte[]> commands() {
-        return Stream.of(COMMANDS, CommandTest.KINDS_FROM_22.values(), CommandTest.KINDS_FROM_49.values())
+        return Stream.of(
+                        COMMANDS,
+                        CommandTest.KINDS_FROM_22.values(),
+                        CommandTest.KINDS_FROM_49.values(),
+                        CommandTest.KINDS_FROM_54.values())
                 .flatMap(Collection::stream)
                 .map(command -> command.encode().array());
     }

@@ -1,0 +1,95 @@
+package io.walnut.wal.logs.machine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.QueueSettings;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.command.QueueRequest;
+import java.io.ByteArrayInputStream;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Test;
+
+/** The state of a restored log comes from a client, so no bytes in it may keep a member from applying commands or loading its image. */
+class RestoreCommandsTest {
+    private static final LogSeries SOURCE = new LogSeries("t", 1, 2);
+    private static final LogSeries WORKING = new LogSeries("w", 3, 2);
+    private static final int ROUNDS = Integer.getInteger("walnut.rounds", 3_000);
+
+    private static Result apply(LogStateMachine state, Command command) throws Exception {
+        return state.apply(state.nextLsn(), command.encode());
+    }
+
+    private static AppendItem batch(long logId) {
+        return new AppendItem(logId, 0, 0, 0, 4, 0, ByteBuffer.allocate(1), 0, Command.NO_EPOCH);
+    }
+
+    /** Returns a state with a topic that has a queue with locked jobs, and with a copy of its records. */
+    private static LogStateMachine beforeTheLastStep() throws Exception {
+        var state = new LogStateMachine();
+        for (Command command : List.of(
+                new Command.Upgrade(StateVersion.latest()),
+                new Command.CreateSeries(5, "t", 2, Map.of(Setting.COMPACT_BY_KEY, 1L), ""),
+                new Command.Append(6, List.of(batch(1), new AppendItem(2, 7, 0, 0, 4, 0, ByteBuffer.allocate(1)))),
+                new Command.ConfigureTopicQueue(7, SOURCE, "q", new QueueSettings(30, 4, 5, 0, ""), List.of()),
+                new Command.UseQueues(8, List.of(new QueueRequest.Take(1, "q", 2, 100, 2, 30, 7))),
+                new Command.CommitCursor("t/1", 2, "reader", 3),
+                new Command.CreateSeries(9, "w", 2, Map.of(), ""),
+                new Command.Import(9, List.of(batch(3), batch(4)), List.of(6L, 6L)))) {
+            assertThat(apply(state, command)).as("%s", command).isNotInstanceOf(Result.Rejected.class);
+        }
+        return state;
+    }
+
+    private static Result finish(LogStateMachine state, UnaryOperator<byte[]> change) throws Exception {
+        for (long source = 1; source <= 2; source++) {
+            byte[] bytes = new LogExport(state).stateOf(source, Map.of(), name -> name);
+            apply(state, new Command.ImportState(source + 2, 0, ByteBuffer.wrap(change.apply(bytes))));
+        }
+        return apply(state, new Command.FinishRestore(WORKING, "u", false));
+    }
+
+    @Test
+    void oneCommandGivesTheLogsTheirNameAndState() throws Exception {
+        LogStateMachine state = beforeTheLastStep();
+        assertThat(finish(state, bytes -> bytes)).isInstanceOf(Result.Done.class);
+        assertThat(state.topics().find("w")).isEmpty();
+        assertThat(state.topics().find("u").orElseThrow().state())
+                .isEqualTo(state.topics().find("t").orElseThrow().state());
+        assertThat(state.queues().unfinished(3, "q"))
+                .isNotEmpty()
+                .isEqualTo(state.queues().unfinished(1, "q"));
+        assertThat(state.logs().cursors("u/1")).isEqualTo(state.logs().cursors("t/1"));
+    }
+
+    @Test
+    void anAlteredStateIsRejectedOrLeavesAnImageThatLoads() throws Exception {
+        for (int seed = 0; seed < ROUNDS; seed++) {
+            var random = new Random(seed);
+            LogStateMachine state = beforeTheLastStep();
+            assertThatCode(() -> {
+                        finish(state, bytes -> {
+                            for (int left = random.nextInt(3); left > 0; left--) {
+                                bytes[random.nextInt(bytes.length)] =
+                                        (byte) random.nextInt(random.nextBoolean() ? 8 : 256);
+                            }
+                            return bytes;
+                        });
+                        byte[] image = LogStateMachineModelTest.save(state);
+                        assertThat(LogStateMachineModelTest.save(LogStateMachine.load(new ByteArrayInputStream(image))))
+                                .isEqualTo(image);
+                    })
+                    .as("seed %d", seed)
+                    .doesNotThrowAnyException();
+        }
+    }
+}
