@@ -4,7 +4,7 @@ import io.walnut.protocol.v1.ListDeletedResponse;
 import java.time.Instant;
 
 /**
- * A deleted log or topic that can be {@linkplain Walnut#undelete brought back}.
+ * A deleted log or topic that can be {@linkplain Walnut#undelete(DeletedLog, String) brought back}.
  *
  * @param id that of the log, or of partition 0
  * @param partitions 0 for a single log
@@ -13,6 +13,9 @@ import java.time.Instant;
  */
 public record DeletedLog(
         String name, long id, int partitions, Instant deleted, Instant keptUntil, long recordCount, long bytes) {
+    /** The settings that a log has lost when it was brought back, because they would have removed all its records or sealed it. */
+    public record Undeleted(boolean removedMaxAge, boolean removedIdleSeal) {}
+
     static DeletedLog of(ListDeletedResponse.Log log) {
         return new DeletedLog(
                 log.getName(),

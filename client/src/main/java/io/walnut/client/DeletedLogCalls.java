@@ -31,13 +31,15 @@ final class DeletedLogCalls {
         return logs;
     }
 
-    void undelete(DeletedLog log, String name) {
+    DeletedLog.Undeleted undelete(DeletedLog log, String name, boolean keepExpired) {
         UndeleteRequest request = UndeleteRequest.newBuilder()
                 .setName(log.name())
                 .setLogId(log.id())
                 .setNewName(LogNames.check(name))
+                .setKeepExpired(keepExpired)
                 .build();
-        UndeleteResponse unused = caller.call(TopicServiceGrpc.getUndeleteMethod(), request);
+        UndeleteResponse response = caller.call(TopicServiceGrpc.getUndeleteMethod(), request);
+        return new DeletedLog.Undeleted(response.getRemovedMaxAge(), response.getRemovedIdleSeal());
     }
 
     void purge(DeletedLog log) {

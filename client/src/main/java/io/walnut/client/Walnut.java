@@ -920,8 +920,13 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      * @throws WalnutException.LogExists if that name is taken
      * @throws WalnutException.LogNotFound if the deletion has become final
      */
-    public void undelete(DeletedLog log, String name) {
-        new DeletedLogCalls(cluster).undelete(log, name);
+    public DeletedLog.Undeleted undelete(DeletedLog log, String name) {
+        return undelete(log, name, false);
+    }
+
+    /** Like {@link #undelete(DeletedLog, String)}, but can remove the limit on age, so that no record expires at once. */
+    public DeletedLog.Undeleted undelete(DeletedLog log, String name, boolean keepExpired) {
+        return new DeletedLogCalls(cluster).undelete(log, name, keepExpired);
     }
 
     /** Makes a deletion final, which frees its space. */
@@ -934,9 +939,9 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         return async.supply(() -> listDeleted(prefix));
     }
 
-    /** Brings back a deleted log without blocking; see {@link #undelete}. */
-    public CompletableFuture<Void> undeleteAsync(DeletedLog log, String name) {
-        return async.run(() -> undelete(log, name));
+    /** Brings back a deleted log without blocking; see {@link #undelete(DeletedLog, String)}. */
+    public CompletableFuture<DeletedLog.Undeleted> undeleteAsync(DeletedLog log, String name) {
+        return async.supply(() -> undelete(log, name));
     }
 
     /** Makes a deletion final without blocking; see {@link #purge}. */

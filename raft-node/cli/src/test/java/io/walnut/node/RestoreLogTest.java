@@ -13,6 +13,7 @@ import static org.assertj.core.api.Assertions.contentOf;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.common.hash.Hashing;
+import io.walnut.client.DeletedLog;
 import io.walnut.client.Header;
 import io.walnut.client.Job;
 import io.walnut.client.JobQueue;
@@ -294,5 +295,55 @@ class RestoreLogTest {
                 List.of(new RecordPage.Run(offset, 1, 5, ByteBuffer.wrap(batch), crc32c)),
                 OffsetRanges.NONE,
                 nextOffset);
+    }
+
+    @Test
+    void theSearchFindsLogsThatWereCreatedAndPurgedBetweenTwoBackups() throws Exception {
+        for (String value : List.of("first", "second", "third")) {
+            walnut.createLog("reused");
+            walnut.append("reused", record(value));
+            if (value.equals("first")) {
+                backUp();
+            }
+            walnut.delete("reused");
+            walnut.listDeleted("reused").forEach(walnut::purge);
+        }
+        backUp();
+        restore(0, "reused", "last");
+        walnut.createLog("reused");
+        backUp();
+        restore(0, "reused", "last-deleted", "--deleted");
+        for (String copy : List.of("last", "last-deleted")) {
+            assertThat(LogContractTest.values(walnut.read(copy, 0))).containsExactly("third");
+        }
+
+        walnut.createLog("brief");
+        walnut.append("brief", record("only"));
+        walnut.delete("brief");
+        walnut.listDeleted("brief").forEach(walnut::purge);
+        backUp();
+        restore(0, "brief", "brief");
+        assertThat(LogContractTest.values(walnut.read("brief", 0))).containsExactly("only");
+    }
+
+    @Test
+    void aLogComesBackWithoutTheSettingsThatWouldEmptyOrSealIt() throws Exception {
+        Duration limit = Duration.ofSeconds(5);
+        walnut.createLog(
+                "aging",
+                LogSettings.KEEP_ALL.withMaxAge(limit).withIdleSeal(limit).withMaxRecords(9));
+        walnut.append("aging", record("old"));
+        Instant due = Instant.now().plus(limit);
+        walnut.delete("aging");
+        backUp();
+        await("the limits have passed", () -> Instant.now().isAfter(due));
+
+        restore(0, "aging", "aging-restored");
+        assertThat(walnut.undelete(walnut.listDeleted("aging").getFirst(), "aging"))
+                .isEqualTo(new DeletedLog.Undeleted(true, true));
+        for (String log : List.of("aging", "aging-restored")) {
+            assertThat(walnut.details(log).settings()).isEqualTo(LogSettings.KEEP_ALL.withMaxRecords(9));
+            assertThat(LogContractTest.values(walnut.read(log, 0))).containsExactly("old");
+        }
     }
 }

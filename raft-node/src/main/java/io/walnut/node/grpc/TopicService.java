@@ -47,9 +47,11 @@ import io.walnut.protocol.v1.TrimTopicRequest;
 import io.walnut.protocol.v1.TrimTopicResponse;
 import io.walnut.protocol.v1.UndeleteRequest;
 import io.walnut.protocol.v1.UndeleteResponse;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeSet;
 
 /** Translates the gRPC calls on topics into operations of the service layer. All handlers run in virtual threads. */
@@ -209,10 +211,17 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
     @Override
     public void undelete(UndeleteRequest request, StreamObserver<UndeleteResponse> client) {
         errors.answer(client, () -> {
-            service.deletedLogs()
+            Set<Setting> removed = service.deletedLogs()
                     .undelete(
-                            CallContexts.current(request), request.getName(), request.getLogId(), request.getNewName());
-            return UndeleteResponse.getDefaultInstance();
+                            CallContexts.current(request),
+                            request.getName(),
+                            request.getLogId(),
+                            request.getNewName(),
+                            request.getKeepExpired());
+            return UndeleteResponse.newBuilder()
+                    .setRemovedMaxAge(removed.contains(Setting.MAX_AGE_MS))
+                    .setRemovedIdleSeal(removed.contains(Setting.IDLE_SEAL_MS))
+                    .build();
         });
     }
 

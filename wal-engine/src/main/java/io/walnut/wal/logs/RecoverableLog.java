@@ -7,6 +7,16 @@ package io.walnut.wal.logs;
  * @param partitions 0 for a single log
  * @param records the number that it has, without trimmed and compacted ones
  * @param localBytes about the size of its batches that are not archived
+ * @param expiresMs when the last of its records is too old for its settings, or {@link Long#MAX_VALUE}
+ * @param sealsMs when the first of its logs has been idle for so long that it is sealed, or {@link Long#MAX_VALUE}
  */
 public record RecoverableLog(
-        long id, String name, int partitions, long deletedMs, long records, long localBytes, boolean hasArchived) {}
+        long id,
+        String name,
+        int partitions,
+        long deletedMs,
+        long records,
+        long localBytes,
+        boolean hasArchived,
+        long expiresMs,
+        long sealsMs) {}

@@ -74,6 +74,13 @@ public final class ModelDeletions {
             log.namedIndex = model.index();
             log.recoverable = false;
             log.mark(Feature.UNDELETE);
+            if (!undelete.changes().isEmpty()) {
+                log.settings.putAll(undelete.changes());
+                log.alteredIndex = model.index();
+            }
+        }
+        if (deleted.partitions > 0) {
+            model.topics.altered(deleted.logs.getFirst(), undelete.changes());
         }
         if (deleted.partitions == 0) {
             model.topics.undeleted(deleted.logs.getFirst());

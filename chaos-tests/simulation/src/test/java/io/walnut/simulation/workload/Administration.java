@@ -251,7 +251,9 @@ public final class Administration implements Activity {
             if (purges) {
                 node.service().deletedLogs().purge(call, deleted.name(), first.id);
             } else {
-                node.service().deletedLogs().undelete(call, deleted.name(), first.id, deleted.name());
+                var _ = node.service()
+                        .deletedLogs()
+                        .undelete(call, deleted.name(), first.id, deleted.name(), first.id % 4 == 0);
             }
             return null;
         });

@@ -77,12 +77,24 @@ record Backup(
      * @param fromIndex the last entry of the backup before, or -1
      * @param toIndex the backup has all entries after {@code fromIndex} up to this one
      * @param toMs the time up to which those entries reach, or 0
+     * @param deleted the logs and topics that they delete; null if those are too many
      */
-    record Replay(String line, long fromIndex, long toIndex, long toMs) {
+    record Replay(
+            String line,
+            long fromIndex,
+            long toIndex,
+            long toMs,
+            @Nullable List<String> deleted) {
+        static final int MAX_DELETED = 1_000;
+
         Replay {
             if (BackupId.parse(line).isEmpty()) {
                 throw new IllegalArgumentException("a line of backups does not begin with a backup");
             }
+        }
+
+        boolean mayDelete(String log) {
+            return deleted == null || deleted.stream().anyMatch(name -> BackupEntries.covers(name, log));
         }
 
         boolean continues(BackupId earlier) {

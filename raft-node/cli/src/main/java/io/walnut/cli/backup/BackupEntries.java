@@ -8,14 +8,17 @@ import io.walnut.wal.Wal;
 import io.walnut.wal.WalGapException;
 import io.walnut.wal.WalOptions;
 import io.walnut.wal.WalRecord;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /** Reads Raft entries from backups. Keeps one segment at a time on disk, so it suits reads in ascending order. Not thread-safe. */
 final class BackupEntries implements AutoCloseable {
@@ -79,23 +82,28 @@ final class BackupEntries implements AutoCloseable {
      * @param endLsn the first one that cannot, or the end of the segment
      * @param lastMs the latest time of those before it, or 0
      */
-    record Whole(long endLsn, long lastMs) {}
+    record Whole(long endLsn, long lastMs, Set<String> deleted) {}
 
     /** Looks at the entries of a verified segment in a range. */
     Whole wholeEntries(Path segment, long fromLsn, long toLsn) throws IOException {
         entries.adoptVerified(List.of(segment), toLsn);
         loadedBackup = "";
+        Set<String> deleted = new HashSet<>();
         long end = fromLsn;
-        while (end < toLsn
-                && entry(end).filter(found -> !EntryTag.isReduced(found.tag())).isPresent()) {
-            end++;
+        for (; end < toLsn; end++) {
+            WalRecord entry =
+                    entry(end).filter(found -> !EntryTag.isReduced(found.tag())).orElse(null);
+            if (entry == null) {
+                break;
+            }
+            commandIfValid(entry).flatMap(BackupEntries::deletedName).ifPresent(deleted::add);
         }
         long lastMs = 0;
         for (long lsn = end - 1; lsn >= fromLsn && lastMs == 0; lsn--) {
             Optional<ByteBuffer> command = EntryBytes.command(entries.read(lsn).payload());
             lastMs = command.isPresent() ? timeMs(command.get()) : 0;
         }
-        return new Whole(end, lastMs);
+        return new Whole(end, lastMs, deleted);
     }
 
     /** Where segments overlap, the later one counts. */
@@ -145,6 +153,45 @@ final class BackupEntries implements AutoCloseable {
     @Override
     public void close() throws IOException {
         entries.close();
+    }
+
+    /** A backup must not fail because of a command that the state has rejected. */
+    static Optional<Command> commandIfValid(WalRecord entry) {
+        try {
+            Optional<ByteBuffer> command = EntryBytes.command(entry.payload());
+            return command.isEmpty() ? Optional.empty() : Optional.of(Command.decode(command.get()));
+        } catch (MalformedException e) {
+            return Optional.empty();
+        }
+    }
+
+    /** Returns the log or topic that a command tries to delete. */
+    static Optional<String> deletedName(Command command) {
+        return switch (command) {
+            case Command.Delete delete -> Optional.of(delete.name());
+            case Command.DeleteSeries delete -> Optional.of(delete.series().name());
+            case Command.SoftDelete delete -> Optional.of(delete.series().name());
+            default -> Optional.empty();
+        };
+    }
+
+    /** Returns the name that a command tries to give to a log or topic. */
+    static Optional<String> createdName(Command command) {
+        return switch (command) {
+            case Command.Create create -> Optional.of(create.name());
+            case Command.Configure configure when configure.create() -> Optional.of(configure.name());
+            case Command.CreateSeries create -> Optional.of(create.name());
+            case Command.GrowSeries grow -> Optional.of(grow.series().name());
+            case Command.Undelete undelete -> Optional.of(undelete.name());
+            case Command.FinishRestore finish -> Optional.of(finish.name());
+            default -> Optional.empty();
+        };
+    }
+
+    /** Returns whether a command for one name applies to a log: it is that of the log, or of its topic. */
+    static boolean covers(String name, String log) {
+        return name.equals(log)
+                || (LogName.partitionNumber(log) >= 0 && LogName.parent(log).equals(name));
     }
 
     /** Returns the time that the leader gave the command, or 0. */

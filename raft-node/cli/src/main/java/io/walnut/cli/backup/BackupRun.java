@@ -234,7 +234,7 @@ final class BackupRun implements AutoCloseable {
         if (snapshot.index() < lastIndex) {
             throw new IOException("node " + snapshot.node() + " is at index " + snapshot.index() + ", but "
                     + archive.location() + " has a backup at " + lastIndex
-                    + "; if the cluster was created anew, choose another location");
+                    + "; if the cluster was created anew or has gone back to older volumes, choose another location");
         }
     }
 

@@ -14,7 +14,6 @@ import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.command.Command;
@@ -79,25 +78,36 @@ final class BackupState implements AutoCloseable {
         }
     }
 
-    /** Applies the entries of a later backup up to the last one that brings back a log of a name, or its topic, if there is one. */
-    void replayUndeletions(Backup later, long lastIndex, String name) throws IOException, InterruptedException {
-        long undeleted = -1;
+    /**
+     * Applies the entries of a later backup up to the last one that gives a log its name, if there is one.
+     *
+     * @param onlyDeleted whether to pass over a log that those entries do not delete again
+     * @return whether they delete a log of that name
+     */
+    boolean replayCreations(Backup later, long lastIndex, String log, boolean onlyDeleted)
+            throws IOException, InterruptedException {
+        long created = -1;
+        long createdBeforeDeletion = -1;
+        boolean deletes = false;
         try {
             for (long lsn = index() + 1; lsn <= lastIndex; lsn++) {
-                Optional<ByteBuffer> command =
-                        EntryBytes.command(entries.read(later, lsn).payload());
-                if (command.isPresent()
-                        && BackupEntries.decode(command.get()) instanceof Command.Undelete undelete
-                        && (name.equals(undelete.name())
-                                || (LogName.partitionNumber(name) >= 0
-                                        && LogName.parent(name).equals(undelete.name())))) {
-                    undeleted = lsn;
+                Optional<Command> command = BackupEntries.commandIfValid(entries.read(later, lsn));
+                if (command.flatMap(BackupEntries::createdName)
+                        .filter(name -> BackupEntries.covers(name, log))
+                        .isPresent()) {
+                    created = lsn;
+                } else if (command.flatMap(BackupEntries::deletedName)
+                        .filter(name -> BackupEntries.covers(name, log))
+                        .isPresent()) {
+                    createdBeforeDeletion = created;
+                    deletes = true;
                 }
             }
         } catch (BackupEntries.MissingEntryException e) {
             // No replay gets further.
         }
-        replay(later, undeleted);
+        replay(later, onlyDeleted ? createdBeforeDeletion : created);
+        return deletes;
     }
 
     /** Applies the entries of a later backup that precede the deletion of a log. Returns false if the backup lacks some of them. */

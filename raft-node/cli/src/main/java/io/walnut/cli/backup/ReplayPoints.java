@@ -8,6 +8,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
@@ -56,13 +58,14 @@ final class ReplayPoints {
             // at its very end.
             if (marks.stream().noneMatch(mark -> mark.fingerprint() == fingerprint)
                     && !BackupOverlap.compare(archive, id(earlier), backup).proven()) {
-                return new Backup.Replay(line, index, index, 0);
+                return new Backup.Replay(line, index, index, 0, List.of());
             }
             Backup.Replay before = earlier.replay();
             line = before == null ? earlier.id() : before.line();
         }
         long next = earlierIndex + 1;
         long lastMs = 0;
+        Set<String> deleted = new TreeSet<>();
         List<Backup.Stored> segments = backup.segments();
         for (int i = 0; i < segments.size() && next <= index; i++) {
             Backup.Stored segment = segments.get(i);
@@ -72,16 +75,21 @@ final class ReplayPoints {
                     i + 1 < segments.size() ? segments.get(i + 1).fromLsn() : index + 1);
             if (end > next) {
                 BackupEntries.Whole whole =
-                        segment.fromLsn() > next ? new BackupEntries.Whole(next, 0) : whole(segment);
+                        segment.fromLsn() > next ? new BackupEntries.Whole(next, 0, Set.of()) : whole(segment);
                 next = Math.min(end, whole.endLsn());
                 lastMs = Math.max(lastMs, whole.lastMs());
+                deleted.addAll(whole.deleted());
                 if (next < end) {
                     break;
                 }
             }
         }
         return new Backup.Replay(
-                line, earlierIndex, next - 1, next > index ? Math.max(lastMs, backup.completeMs()) : lastMs);
+                line,
+                earlierIndex,
+                next - 1,
+                next > index ? Math.max(lastMs, backup.completeMs()) : lastMs,
+                deleted.size() > Backup.Replay.MAX_DELETED ? null : List.copyOf(deleted));
     }
 
     /** The last segment of the earlier backup can have some later entries, and is not downloaded again. */

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -106,8 +107,11 @@ public final class Restore implements AutoCloseable {
      */
     BackupState stateWith(String log, boolean search, boolean onlyDeleted, Path scratch)
             throws IOException, InterruptedException {
-        List<Long> points =
-                search ? ids.reversed().stream().map(BackupId::index).distinct().toList() : List.of(index(scratch));
+        List<Long> points = search
+                ? Stream.concat(ids.reversed().stream().map(BackupId::index), Stream.of(-1L))
+                        .distinct()
+                        .toList()
+                : List.of(index(scratch));
         for (long index : points) {
             int before = countUpTo(index);
             BackupState restored = new BackupState(archive, scratch.resolve("state"));
@@ -118,14 +122,16 @@ public final class Restore implements AutoCloseable {
                 if (restored.index() < index) {
                     restored.replay(read(before), index);
                 }
-                if (search
+                boolean mayBeDeleted = search
                         && before < ids.size()
-                        && (!restored.logsOf(log).isEmpty()
-                                || restored.state().deletedLogs().has(log))) {
-                    restored.replayUndeletions(read(before), ids.get(before).index(), log);
-                }
+                        && (deletesIn(before, log)
+                                || (!onlyDeleted && !restored.logsOf(log).isEmpty())
+                                || restored.state().deletedLogs().has(log));
+                boolean deletedLater = mayBeDeleted
+                        && restored.replayCreations(
+                                read(before), ids.get(before).index(), log, onlyDeleted);
                 Optional<LogInfo> found =
-                        restored.logsOf(log).stream().findFirst().filter(_ -> !onlyDeleted);
+                        restored.logsOf(log).stream().findFirst().filter(_ -> !onlyDeleted || deletedLater);
                 if (restored.state().deletedLogs().has(log)) {
                     if (found.isEmpty()) {
                         restored.finish();
@@ -133,7 +139,9 @@ public final class Restore implements AutoCloseable {
                         return restored;
                     }
                     // Producers often create a deleted log again, and the new one is rarely what the user wants back.
-                    if (search && restored.state().deletedLogs().hasArchived(log)) {
+                    if (search
+                            && !deletedLater
+                            && restored.state().deletedLogs().hasArchived(log)) {
                         throw new IOException("the backup has a deleted log '" + log
                                 + "' and a new one of that name; add --deleted for the first, or --to-index " + index
                                 + " for the second");
@@ -166,6 +174,15 @@ public final class Restore implements AutoCloseable {
                                 + "'; check the name, or choose a point between two backups with --to-time"
                         : "there was no " + wanted + "' at index " + points.getFirst()
                                 + "; check the name, or choose another point");
+    }
+
+    /** Returns whether a backup says that the entries since the one before it, which must still exist, may delete a log. */
+    private boolean deletesIn(int position, String log) throws IOException {
+        Backup.Replay replay = archive.read(ids.get(position)).replay();
+        return replay != null
+                && replay.fromIndex()
+                        == (position == 0 ? -1 : ids.get(position - 1).index())
+                && replay.mayDelete(log);
     }
 
     /** Returns the last entry of the chosen point. */

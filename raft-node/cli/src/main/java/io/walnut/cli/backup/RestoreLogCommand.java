@@ -91,7 +91,12 @@ final class RestoreLogCommand implements Callable<Integer> {
             LogInfo source = sources.getFirst();
             boolean single = source.name().equals(log);
             err.println(Printable.of("walnut: restoring '" + log + "' as it was at index " + restored.index()));
-            if (!deleted && restored.state().deletedLogs().has(log)) {
+            Backup.Replay replay = restored.backup().replay();
+            boolean followsDeletion = replay != null
+                    && replay.toIndex() == restored.index()
+                    && replay.deleted() != null
+                    && replay.mayDelete(log);
+            if (!deleted && (followsDeletion || restored.state().deletedLogs().has(log))) {
                 err.println(Printable.of(
                         "walnut: the backup also has an earlier, deleted '" + log + "'; --deleted chooses that one"));
             }

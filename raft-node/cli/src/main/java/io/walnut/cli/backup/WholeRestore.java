@@ -17,6 +17,7 @@ import io.walnut.protocol.v1.CreateLogRequest;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.command.FirstAppend;
@@ -87,6 +88,7 @@ final class WholeRestore {
             throw new IOException("--skip-to is " + choices.skipTo + "; expected an offset up to the end of the log, "
                     + sources.getFirst().endOffset());
         }
+        warnOfOtherLogs();
         BeginRestoreResponse begun = begin();
         List<RecordCopy.Progress> logs = IntStream.range(0, sources.size())
                 .mapToObj(number -> new RecordCopy.Progress(
@@ -119,6 +121,18 @@ final class WholeRestore {
                         .setFirstLogId(begun.getLogIds(0))
                         .build());
         return records;
+    }
+
+    private void warnOfOtherLogs() {
+        if (target.getPartitions() > 0) {
+            state.logs().list(oldName + "/", "", sources.size() + 1).stream()
+                    .filter(log -> LogName.parent(log.name()).equals(oldName)
+                            && LogName.partitionNumber(log.name()) >= sources.size())
+                    .findFirst()
+                    .ifPresent(log -> say("warning: '" + oldName + "/" + sources.size()
+                            + "' does not exist, so logs with higher numbers, such as '" + log.name()
+                            + "', are left out; restore each on its own"));
+        }
     }
 
     /** The settings for storage come first, because the logs may not fit on the disks without them. */
@@ -155,6 +169,11 @@ final class WholeRestore {
             say("all records of '" + target.getName() + "' stay local, because the cluster has no tier.location");
             changes.putAll(Map.of(Setting.KEEP_LOCAL_MS, 0L, Setting.KEEP_LOCAL_BYTES, 0L));
         }
+        if (sources.stream().anyMatch(log -> isIdle(log, choices.nowMs))) {
+            changes.put(Setting.IDLE_SEAL_MS, 0L);
+            say("'" + target.getName()
+                    + "' gets no --idle-seal, which would seal it at once; set one with 'walnut log alter'");
+        }
         long all = 0;
         long expired = 0;
         for (LogInfo log : sources) {
@@ -174,6 +193,11 @@ final class WholeRestore {
                     + target.getName() + "', and expire at once; to keep them, restore with --keep-expired");
         }
         return changes;
+    }
+
+    private boolean isIdle(LogInfo log, long nowMs) {
+        long idleMs = state.logs().settings(log.id()).idleSealMs();
+        return idleMs > 0 && !log.sealed() && nowMs - Math.max(log.createdMs(), log.lastAppendMs()) >= idleMs;
     }
 
     /** Under another name, the dead letters go to a new log, because the old one belongs to the source, which may still exist. */

@@ -1,11 +1,15 @@
 package io.walnut.cli.log;
 
+import com.google.common.collect.Maps;
 import io.walnut.cli.options.ClientCommand;
 import io.walnut.cli.output.BadInputException;
+import io.walnut.cli.output.ExitCode;
+import io.walnut.cli.output.QuietExitException;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.DeletedLog;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.text.Printable;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -35,15 +39,17 @@ final class DeletedLogCommands {
         return row;
     }
 
-    /** Returns the deleted logs of a name, oldest first. */
-    private static List<DeletedLog> find(Walnut walnut, String name, @Nullable Long id) throws BadInputException {
+    private static List<DeletedLog> find(Terminal terminal, Walnut walnut, String name, @Nullable Long id)
+            throws QuietExitException {
         List<DeletedLog> found = walnut.listDeleted(name).stream()
                 .filter(log -> log.name().equals(name) && (id == null || id == log.id()))
                 .toList();
         if (found.isEmpty()) {
-            throw new BadInputException(
+            var missing = new BadInputException(
                     "no deleted log or topic '" + name + "'" + (id == null ? "" : " with the id " + id)
-                            + " is kept; see 'walnut log ls --deleted'. After storage.keep-deleted, or once space has run short, only 'walnut backup restore-log' can bring it back");
+                            + " is kept; see 'walnut log ls --deleted'. If its deletion is final, only 'walnut backup restore-log' can bring it back; docs/operate/recovery.md says when that happens");
+            terminal.err().println(Printable.of("walnut: " + missing.getMessage()));
+            throw new QuietExitException(ExitCode.LOG_NOT_FOUND, missing);
         }
         return found;
     }
@@ -67,13 +73,18 @@ final class DeletedLogCommands {
         @Nullable
         Long id;
 
+        @Option(
+                names = "--keep-expired",
+                description = "Leave out the setting --max-age, which would remove old records at once.")
+        boolean keepExpired;
+
         Undelete(Terminal terminal) {
             super(terminal);
         }
 
         @Override
         protected void run(Walnut walnut) throws IOException {
-            List<DeletedLog> all = find(walnut, log, id);
+            List<DeletedLog> all = find(terminal, walnut, log, id);
             List<DeletedLog> withRecords =
                     all.stream().filter(each -> each.recordCount() > 0).toList();
             if (withRecords.size() > 1) {
@@ -86,7 +97,7 @@ final class DeletedLogCommands {
             DeletedLog chosen = withRecords.isEmpty() ? all.getLast() : withRecords.getFirst();
             String name = as == null ? log : as;
             try {
-                walnut.undelete(chosen, name);
+                report(name, walnut.undelete(chosen, name, keepExpired));
             } catch (WalnutException.LogExists e) {
                 terminal.err()
                         .println(
@@ -97,6 +108,21 @@ final class DeletedLogCommands {
             row.put("name", name);
             row.remove("kept_until");
             client.output.print(terminal, row);
+        }
+
+        private void report(String name, DeletedLog.Undeleted undeleted) {
+            if (undeleted.removedMaxAge() && !keepExpired) {
+                terminal.err()
+                        .println(
+                                "walnut: '" + name
+                                        + "' gets no --max-age, because all its records are older than that; set one with 'walnut log alter'");
+            }
+            if (undeleted.removedIdleSeal()) {
+                terminal.err()
+                        .println(
+                                "walnut: '" + name
+                                        + "' gets no --idle-seal, which would seal it at once; set one with 'walnut log alter'");
+            }
         }
     }
 
@@ -118,12 +144,14 @@ final class DeletedLogCommands {
 
         @Override
         protected void run(Walnut walnut) throws IOException {
-            List<DeletedLog> all = find(walnut, log, id);
+            List<DeletedLog> all = find(terminal, walnut, log, id);
             all.forEach(walnut::purge);
             client.output.print(
                     terminal,
                     COLUMNS.subList(0, COLUMNS.size() - 1),
-                    all.stream().map(DeletedLogCommands::row).toList());
+                    all.stream()
+                            .map(log -> Maps.filterKeys(row(log), field -> !field.equals("kept_until")))
+                            .toList());
         }
     }
 }

@@ -312,7 +312,7 @@ public final class RestoreOperations {
         KnownTopic topic = replica.topics().find(name).orElseThrow(() -> ServiceException.deleted(name));
         if (topic.state().writerEpoch() != target.epoch() || topic.partitions() != target.logs()) {
             throw ServiceException.refused("'" + target.name
-                    + "' has an unfinished restore of another log or point; choose the same point with --to-index, or give that restore up with 'walnut log rm "
+                    + "' has an unfinished restore of another log or point; add --to-index with the index that its first run printed, or give that restore up with 'walnut log rm "
                     + name + "'");
         }
         return topic;

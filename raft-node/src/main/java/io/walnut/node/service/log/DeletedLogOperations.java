@@ -11,12 +11,14 @@ import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.RecoverableLog;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.IntStream;
 
 /** Lists the deleted logs and topics, brings them back, and makes their deletion final. Thread-safe. */
@@ -79,10 +81,14 @@ public final class DeletedLogOperations {
         }
     }
 
-    /** Needs the permissions to read and to delete under the old name, and to create under the new one. */
-    public void undelete(CallContext call, String name, long logId, String newName) throws ServiceException {
+    /**
+     * Needs the permissions to read and to delete under the old name, and to create under the new one. Returns the settings that it has removed,
+     * because they would have emptied or sealed the log at once.
+     */
+    public Set<Setting> undelete(CallContext call, String name, long logId, String newName, boolean keepExpired)
+            throws ServiceException {
         String authorized = call.may(ServiceOperation.UNDELETE, name + "/0") ? name + "/0" : name;
-        boolean _ = calls.run(call, ServiceOperation.UNDELETE, authorized, () -> {
+        return calls.run(call, ServiceOperation.UNDELETE, authorized, () -> {
             ArgumentChecks.checkLogName(newName);
             RecoverableLog log = find(call, name, logId).orElse(null);
             if (log == null) {
@@ -91,7 +97,7 @@ public final class DeletedLogOperations {
                                         || back.name().equals(newName + "/0"))
                                 .isPresent()
                         && call.may(ServiceOperation.DESCRIBE, newName)) {
-                    return true; // an earlier attempt has done it
+                    return Set.of(); // an earlier attempt has done it
                 }
                 throw ServiceException.of(
                         ServiceException.Code.LOG_NOT_FOUND,
@@ -106,10 +112,11 @@ public final class DeletedLogOperations {
                 throw ServiceException.refused("the Kafka port owns the logs below " + ServiceOperation.INTERNAL_PREFIX
                         + "; choose another name");
             }
-            LogInfo _ = wait.forChange(
-                    call,
-                    guard.publish(call.caller(), series, () -> leader.change(new Command.Undelete(logId, newName))));
-            return true;
+            long nowMs = leader.nowMs();
+            var undelete = new Command.Undelete(
+                    logId, newName, keepExpired || log.expiresMs() <= nowMs, log.sealsMs() <= nowMs);
+            LogInfo _ = wait.forChange(call, guard.publish(call.caller(), series, () -> leader.change(undelete)));
+            return undelete.changes().keySet();
         });
     }
 

@@ -46,6 +46,7 @@ class ApiPermissionsTest {
             log?log=own/a             401 403 403 200 200 403 200
             log?log=theirs            401 403 403 403 403 403 200
             log?log=missing           401 403 403 403 403 403 404
+            deleted                   401 403 403 200 200 403 200
             cursors                   401 403 403 200 200 403 200
             records?log=own/a         401 403 403 403 200 403 200
             records?log=theirs        401 403 403 403 403 403 200

@@ -15,6 +15,7 @@ import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
 import java.util.Collections;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
@@ -473,8 +474,25 @@ public sealed interface Command {
      */
     record SoftDelete(long timestampMs, LogSeries series, long expectedEnd) implements Command {}
 
-    /** Brings back the log or the topic with an id, under a name that is free. */
-    record Undelete(long id, String name) implements Command {}
+    /**
+     * Brings back the log or the topic with an id, under a name that is free.
+     *
+     * @param keepsExpired whether it loses its limit on age
+     * @param staysOpen whether it loses the idle time after which it is sealed
+     */
+    record Undelete(long id, String name, boolean keepsExpired, boolean staysOpen) implements Command {
+        /** Returns the settings that change. */
+        public Map<Setting, Long> changes() {
+            Map<Setting, Long> changes = new EnumMap<>(Setting.class);
+            if (keepsExpired) {
+                changes.put(Setting.MAX_AGE_MS, 0L);
+            }
+            if (staysOpen) {
+                changes.put(Setting.IDLE_SEAL_MS, 0L);
+            }
+            return changes;
+        }
+    }
 
     /**
      * Makes the deletions of the logs and topics with these ids final.

@@ -96,7 +96,7 @@ import java.util.TreeMap;
  *  trim series    | 1 | 59 | series | offsets u32 | offset i64 ... |
  *  supersede      | 1 | 60 | log id u64 | ranges u32 | (from i64 | to i64) ... |
  *  soft delete    | 1 | 61 | timestamp i64 | series | expected end i64 |
- *  undelete       | 1 | 62 | log id u64 | name |
+ *  undelete       | 1 | 62 | log id u64 | name | keeps expired u8 | stays open u8 |
  *  purge          | 1 | 63 | deleted up to i64 | logs u32 | log id u64 ... |
  *  mark backup    | 1 | 64 | location i64 | index i64 | fingerprint i64 | keep until i64 |
  *  import         | 1 | 65 | timestamp i64 | items u32 | flagged item ... | times u32 | append time i64 ... |
@@ -232,8 +232,13 @@ final class CommandCodec {
                         .series(series)
                         .i64(expectedEnd)
                         .finish();
-            case Command.Undelete(long id, String name) ->
-                new FieldWriter(62).i64(id).text(name).finish();
+            case Command.Undelete(long id, String name, boolean keepsExpired, boolean staysOpen) ->
+                new FieldWriter(62)
+                        .i64(id)
+                        .text(name)
+                        .flag(keepsExpired)
+                        .flag(staysOpen)
+                        .finish();
             case Command.Purge(long deletedUpToMs, List<Long> ids) ->
                 new FieldWriter(63).i64(deletedUpToMs).ids(ids).finish();
             case Command.MarkBackup(BackupMark mark) ->

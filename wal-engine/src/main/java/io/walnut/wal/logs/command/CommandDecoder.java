@@ -224,7 +224,7 @@ final class CommandDecoder {
             case 59 -> new Command.TrimSeries(series(first, bytes, 1), ids(bytes));
             case 60 -> new Command.Supersede(first, ranges(bytes));
             case 61 -> new Command.SoftDelete(first, series(bytes.i64(), bytes, 0), bytes.i64());
-            case 62 -> new Command.Undelete(first, bytes.string());
+            case 62 -> new Command.Undelete(first, bytes.string(), flag(bytes), flag(bytes));
             case 63 -> new Command.Purge(first, ids(bytes));
             case 64 -> new Command.MarkBackup(new BackupMark(first, bytes.i64(), bytes.i64(), bytes.i64()));
             case 65 -> new Command.Import(first, items(bytes, ItemPrefix.FLAGS, 1), ids(bytes));

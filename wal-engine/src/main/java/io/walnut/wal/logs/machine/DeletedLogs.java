@@ -1,12 +1,16 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.RecoverableLog;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.state.Deletion;
 import io.walnut.wal.logs.state.LogState;
 import java.util.ArrayList;
@@ -100,6 +104,11 @@ public final class DeletedLogs {
         return publishing.refuse(undelete.name(), deletion.partitions(), false).orElseGet(() -> {
             List<LogState> all = take(deletion);
             all.forEach(log -> log.setDeletion(null));
+            Map<Setting, Long> changes = undelete.changes();
+            all.forEach(log -> log.configure(changes));
+            if (deletion.partitions() > 0) {
+                all.getFirst().setTopic(all.getFirst().topic().withSettings(changes));
+            }
             publishing.publish(all, undelete.name(), deletion.partitions());
             return LogStateMachine.done(all.getFirst());
         });
@@ -172,12 +181,28 @@ public final class DeletedLogs {
         long records = 0;
         long bytes = 0;
         boolean archived = false;
+        long expiresMs = 0;
+        long sealsMs = Long.MAX_VALUE;
         for (LogState log : all) {
             records += log.endOffset()
                     - log.startOffset()
                     - log.compaction().removed().offsets();
             bytes += log.mostLocalBytes();
             archived |= !log.archived().isEmpty();
+            LogInfo info = state.rewinds().visible(log.info());
+            LogSettings settings = log.settings();
+            if (info.endOffset() > info.startOffset()) {
+                expiresMs = Math.max(
+                        expiresMs,
+                        settings.maxAgeMs() == 0
+                                ? Long.MAX_VALUE
+                                : Compaction.after(info.lastAppendMs(), settings.maxAgeMs()));
+            }
+            if (settings.idleSealMs() > 0 && !info.sealed()) {
+                sealsMs = Math.min(
+                        sealsMs,
+                        Compaction.after(Math.max(info.createdMs(), info.lastAppendMs()), settings.idleSealMs()));
+            }
         }
         String name = all.getFirst().name();
         return new RecoverableLog(
@@ -187,7 +212,9 @@ public final class DeletedLogs {
                 state.rewinds().visible(deletion.timestampMs()),
                 records,
                 bytes,
-                archived);
+                archived,
+                expiresMs == 0 ? Long.MAX_VALUE : expiresMs,
+                sealsMs);
     }
 
     void checkInvariants(Violations violations, LogState log) {

@@ -135,7 +135,7 @@ public class CommandTest {
                     new Command.Supersede(
                             1, new OffsetRanges.Builder().add(1, 3).build())),
             Map.entry("013d 0500000000000000" + SERIES_HEX + "0600000000000000", new Command.SoftDelete(5, SERIES, 6)),
-            Map.entry("013e 0100000000000000 010075", new Command.Undelete(1, "u")),
+            Map.entry("013e 0100000000000000 010075 01 00", new Command.Undelete(1, "u", true, false)),
             Map.entry("013f 0500000000000000 01000000 0100000000000000", new Command.Purge(5, List.of(1L))),
             Map.entry(
                     "0140 0100000000000000 0200000000000000 0300000000000000 0400000000000000",
