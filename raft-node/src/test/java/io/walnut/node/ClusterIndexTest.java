@@ -114,6 +114,7 @@ class ClusterIndexTest {
 
             cluster.walnut.delete("a");
             cluster.walnut.delete("b");
+            cluster.walnut.listDeleted("").forEach(cluster.walnut::purge);
             for (int n : cluster.running()) {
                 Path index = cluster.group(n).resolve(LogsState.DIRECTORY);
                 await("the files are deleted", () -> index.toFile().list().length == 0);

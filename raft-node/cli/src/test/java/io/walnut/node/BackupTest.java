@@ -269,6 +269,7 @@ class BackupTest {
     private void deleteLogsAndIndexFiles() throws InterruptedException {
         walnut.delete("orders");
         walnut.delete("filler");
+        walnut.listDeleted("").forEach(walnut::purge);
         Path data = directory.resolve("n1");
         await("the index files are deleted", () -> MemberIndexFiles.in(data).isEmpty());
     }
@@ -302,7 +303,7 @@ class BackupTest {
         appendUpTo(45);
         awaitIndexFile();
         JsonNode first = create();
-        assertThat(description(first)).startsWith("walnut-backup 2 ");
+        assertThat(description(first)).startsWith("walnut-backup 4 ");
 
         List<JsonNode> files = indexFiles(first);
         Path block = firstBlock(files.getFirst());
@@ -322,7 +323,7 @@ class BackupTest {
         assertThat(restored(only(second))).isEqualTo(orders(46));
 
         deleteLogsAndIndexFiles();
-        assertThat(description(create())).startsWith("walnut-backup 1 ");
+        assertThat(indexFiles(create())).isEmpty();
         run(0, "backup", "prune", backups, "--keep=1");
         assertThat(block).doesNotExist();
     }
@@ -330,7 +331,7 @@ class BackupTest {
     @Test
     void aRestoreReplaysAcrossTheSwitchToIndexFilesAndOnTopOfThem() throws Exception {
         restartWithIndexFiles();
-        assertThat(description(create())).startsWith("walnut-backup 1 ");
+        assertThat(indexFiles(create())).isEmpty();
         Instant beforeSwitch = appendUpTo(20);
         appendUpTo(45);
         awaitIndexFile();
@@ -399,7 +400,7 @@ class BackupTest {
         String text = Files.readString(description);
         Files.writeString(description, text.replace("n1", "n2"));
         assertThat(run(7, "backup", "ls", backups)).contains("does not match its checksum");
-        Files.writeString(description, text.replace("walnut-backup 1", "walnut-backup 4"));
+        Files.writeString(description, text.replace("walnut-backup 4", "walnut-backup 5"));
         assertThat(refusedRestore(1, only(first))).contains("use a newer Walnut");
     }
 

@@ -66,6 +66,7 @@ class TieredBackupTest {
                 "50ms",
                 "wal.segment-size",
                 "16MiB"));
+        settings.put("storage.keep-deleted", "0s"); // RecoveryGuideTest covers deletions that can be undone
         source = new Members(1);
         walnut = Walnut.connect(source.endpoints());
     }
@@ -102,7 +103,7 @@ class TieredBackupTest {
     }
 
     private JsonNode backUp() throws IOException {
-        return json("backup", "create", backups, "--endpoints", source.endpoints());
+        return json("backup", "create", backups, "--endpoints", source.endpoints(), "--keep-entries=0s");
     }
 
     private String restore(int exitCode, Members target, Map<String, String> keys, String... more) {

@@ -99,6 +99,9 @@ class PermissionMatrixTest {
             ListNumbered         | some     |
             TrimTopic            | trim     | topic {name: '%s'}
             DeleteTopic          | delete   | topic {name: '%s'}
+            ListDeleted          | some     | prefix: '%s'
+            Undelete             | delete   | name: '%s' new_name: 'own/x'
+            Purge                | delete   | name: '%s'
             FindOffsets          | read     | topic {name: '%s'}
             RouteRecords         | append   | topic {name: '%s'}
             ListTopics           | some     | prefix: '%s'

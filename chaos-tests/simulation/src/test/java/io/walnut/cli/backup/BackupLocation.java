@@ -7,6 +7,7 @@ import io.walnut.cli.output.Terminal;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.config.ObjectStoreConfig;
 import io.walnut.node.grpc.admin.BackupSource;
+import io.walnut.node.grpc.admin.ClusterCalls;
 import io.walnut.node.objects.DirectoryObjectStore;
 import io.walnut.node.objects.EncryptionKeys;
 import io.walnut.node.raft.RaftOptions;

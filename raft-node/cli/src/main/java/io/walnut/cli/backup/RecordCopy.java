@@ -1,11 +1,11 @@
 package io.walnut.cli.backup;
 
-import com.google.protobuf.UnsafeByteOperations;
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.grpc.admin.ClusterCalls;
+import io.walnut.node.grpc.admin.RemoteImport;
 import io.walnut.protocol.admin.v1.ImportBatchesRequest;
 import io.walnut.protocol.admin.v1.RecoveryServiceGrpc;
 import io.walnut.protocol.admin.v1.RestoreTarget;
-import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.StoredBatch;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogInfo;
@@ -89,7 +89,7 @@ final class RecordCopy {
         }
         for (Progress log : logs) {
             if (log.sent < log.source.endOffset()) {
-                add(log, 0, StoredBatch.newBuilder().setBaseOffset(log.source.endOffset()));
+                add(log, 0, StoredBatch.newBuilder().setBaseOffset(log.source.endOffset()), 0);
             }
         }
         send();
@@ -126,26 +126,21 @@ final class RecordCopy {
             long from = Math.max(log.read, run.baseOffset());
             if (run.recordsFrom(from) > 0) {
                 if (run.baseOffset() < from && log.sent < from) { // the node cuts a batch only at the end of the log
-                    add(log, 0, StoredBatch.newBuilder().setBaseOffset(from));
+                    add(log, 0, StoredBatch.newBuilder().setBaseOffset(from), 0);
                 }
                 records += run.recordsFrom(from);
                 add(
                         log,
                         ordered ? log.lsn : 0,
-                        StoredBatch.newBuilder()
-                                .setBaseOffset(run.baseOffset())
-                                .setTimestampMs(run.timestampMs())
-                                .setBatch(EncodedBatch.newBuilder()
-                                        .setRecords(UnsafeByteOperations.unsafeWrap(run.bytes()))
-                                        .setCount(run.count())
-                                        .setCrc32C(run.crc32c())));
+                        RemoteImport.message(run),
+                        run.bytes().remaining());
             }
         }
         log.read = page.nextOffset();
     }
 
-    private void add(Progress log, long entry, StoredBatch.Builder batch) {
-        long bytes = (long) PART_BYTES + batch.getBatch().getRecords().size();
+    private void add(Progress log, long entry, StoredBatch.Builder batch, int batchBytes) {
+        long bytes = (long) PART_BYTES + batchBytes;
         int parts = request.getPartsCount();
         boolean sameEntry =
                 entry != 0 && parts > 0 && request.getParts(parts - 1).getEntry() == entry;

@@ -1,16 +1,15 @@
 package io.walnut.cli.backup;
 
 import com.google.common.hash.Hashing;
-import com.google.protobuf.ByteString;
 import io.walnut.client.WalnutException;
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.grpc.admin.ClusterCalls;
 import io.walnut.node.keys.IdempotencyLog;
 import io.walnut.node.service.append.RestoreOperations;
 import io.walnut.protocol.admin.v1.BeginRestoreRequest;
 import io.walnut.protocol.admin.v1.BeginRestoreResponse;
 import io.walnut.protocol.admin.v1.FinishRestoreRequest;
 import io.walnut.protocol.admin.v1.ImportKeysRequest;
-import io.walnut.protocol.admin.v1.ImportStateRequest;
 import io.walnut.protocol.admin.v1.RecoveryServiceGrpc;
 import io.walnut.protocol.admin.v1.RestoreTarget;
 import io.walnut.protocol.v1.CreateLogRequest;
@@ -39,7 +38,6 @@ final class WholeRestore {
     /** What stays local while an archived log is filled, unless its own settings say so. */
     private static final long LOCAL_BYTES = 64 << 20;
 
-    private static final int STATE_BYTES = 1 << 20;
     private static final String DEAD_LETTER_SUFFIX = ".dead-letters";
 
     private final BackupState backup;
@@ -108,7 +106,7 @@ final class WholeRestore {
         Map<Setting, Long> changes = changes(choices, begun.getArchives());
         Set<String> deadLetterLogs = new TreeSet<>();
         for (RecordCopy.Progress log : logs) {
-            sendState(log.targetId, new LogExport(state).stateOf(log.source.id(), changes, old -> {
+            cluster.importState(target, log.targetId, new LogExport(state).stateOf(log.source.id(), changes, old -> {
                         deadLetterLogs.add(deadLetterLog(old));
                         return deadLetterLog(old);
                     }));
@@ -212,20 +210,6 @@ final class WholeRestore {
                     CreateLogRequest.newBuilder().setName(log).setIfAbsent(true).build());
         } catch (WalnutException.Refused e) {
             // It is a topic.
-        }
-    }
-
-    private void sendState(long logId, byte[] bytes) {
-        for (int position = 0; position < bytes.length; position += STATE_BYTES) {
-            var _ = cluster.call(
-                    RecoveryServiceGrpc.getImportStateMethod(),
-                    ImportStateRequest.newBuilder()
-                            .setTarget(target)
-                            .setLogId(logId)
-                            .setPosition(position)
-                            .setState(ByteString.copyFrom(
-                                    bytes, position, Math.min(STATE_BYTES, bytes.length - position)))
-                            .build());
         }
     }
 

@@ -21,9 +21,11 @@ import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.command.Command;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -203,5 +205,13 @@ class RestoreTest {
                         new Backup(id.toString(), "test", "", "n1", 0, files, List.of(), null, null).encode());
 
         return archive;
+    }
+
+    @ParameterizedTest
+    @CsvSource({"00000000000000000000.seg, 1", "00000000000000000000-00000000000000000009-00000000000000a1.batches, 2"})
+    void aBackupOfAnOlderStateHasTheOldestFormatThatHoldsIt(String file, int version) throws IOException {
+        var files = List.of(new Backup.Stored(new SnapshotFile(file, 0, "0".repeat(64)), 0, 0, List.of()));
+        byte[] description = new Backup("", "test", "", "n1", 0, files, List.of(), null, null).encode();
+        assertThat(new String(description, StandardCharsets.UTF_8)).startsWith("walnut-backup " + version + " ");
     }
 }

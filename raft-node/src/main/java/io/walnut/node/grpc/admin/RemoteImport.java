@@ -37,15 +37,19 @@ public record RemoteImport(Admin admin, String log, long logId, long epoch) {
                 .setFromOffset(fromOffset)
                 .setToOffset(page.nextOffset());
         for (RecordPage.Run run : page.runs()) {
-            request.addBatches(StoredBatch.newBuilder()
-                    .setBaseOffset(run.baseOffset())
-                    .setTimestampMs(run.timestampMs())
-                    .setBatch(EncodedBatch.newBuilder()
-                            .setRecords(UnsafeByteOperations.unsafeWrap(run.bytes()))
-                            .setCount(run.count())
-                            .setCrc32C(run.crc32c())));
+            request.addBatches(message(run));
         }
         admin.call(ImportServiceGrpc.getImportRecordsMethod(), request.build());
+    }
+
+    public static StoredBatch.Builder message(RecordPage.Run run) {
+        return StoredBatch.newBuilder()
+                .setBaseOffset(run.baseOffset())
+                .setTimestampMs(run.timestampMs())
+                .setBatch(EncodedBatch.newBuilder()
+                        .setRecords(UnsafeByteOperations.unsafeWrap(run.bytes()))
+                        .setCount(run.count())
+                        .setCrc32C(run.crc32c()));
     }
 
     /** Says which jobs of a queue of the log are unfinished: those in the ranges, and all from {@code nextOffset} on. */

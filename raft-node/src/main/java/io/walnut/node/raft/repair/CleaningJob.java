@@ -176,7 +176,7 @@ final class CleaningJob implements Job {
                 .recoverableUpTo(Long.MAX_VALUE)
                 .mapToLong(RecoverableLog::localBytes)
                 .summaryStatistics();
-        long keptFrom = logs.keptForBackups(System.currentTimeMillis());
+        long keptFrom = store.snapshots().keptForBackups();
         return new SpaceUse.ForRecovery(
                 deleted.getCount(),
                 deleted.getSum(),

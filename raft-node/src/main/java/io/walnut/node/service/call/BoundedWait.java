@@ -43,10 +43,10 @@ public final class BoundedWait {
 
     /** Waits for a read barrier, which changes nothing. */
     public void forBarrier(CallContext call, CompletableFuture<?> barrier) throws ServiceException {
-        Object permissions = call.caller().storedPermissions();
+        call.notePermissions();
         Object _ = await(call, barrier, timeoutNanos, Code.UNAVAILABLE, "no majority answered in time");
         // A node that was behind, as after a restart, must not serve the newest records by outdated permissions.
-        if (!permissions.equals(call.caller().storedPermissions())) {
+        if (call.permissionsHaveChanged()) {
             throw ServiceException.unavailable(
                     "the caller's permissions have changed while this node caught up; call again");
         }

@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.Locale;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +34,9 @@ public final class CallContext {
     private final Supplier<String> request;
     private final Mode mode;
     private final RequestMemory.@Nullable Share memory;
+
+    /** The caller's stored permissions when they were first checked. Shared by all copies. */
+    private final AtomicReference<@Nullable Object> permissions;
 
     private enum Mode {
         USUAL,
@@ -68,7 +72,7 @@ public final class CallContext {
      * @param deadlineNanos when the caller stops waiting, as a value of {@link System#nanoTime}
      */
     public CallContext(String name, Caller caller, Source source, OptionalLong deadlineNanos, Environment environment) {
-        this(name, caller, source, deadlineNanos, () -> "", Mode.USUAL, null, environment);
+        this(name, caller, source, deadlineNanos, () -> "", Mode.USUAL, null, new AtomicReference<>(), environment);
     }
 
     private CallContext(
@@ -79,7 +83,9 @@ public final class CallContext {
             Supplier<String> request,
             Mode mode,
             RequestMemory.@Nullable Share memory,
+            AtomicReference<@Nullable Object> permissions,
             Environment environment) {
+        this.permissions = permissions;
         this.environment = environment;
         this.name = name;
         this.caller = caller;
@@ -92,12 +98,14 @@ public final class CallContext {
 
     /** Returns a copy that has a description of the request for the audit log. The text must not contain records. */
     public CallContext withRequest(Supplier<String> description) {
-        return new CallContext(name, caller, source, deadlineNanos, description, mode, memory, environment);
+        return new CallContext(
+                name, caller, source, deadlineNanos, description, mode, memory, permissions, environment);
     }
 
     /** Returns a copy for which the permission {@code webhook} is enough to append. */
     public CallContext asWebHook() {
-        return new CallContext(name, caller, source, deadlineNanos, request, Mode.WEB_HOOK, memory, environment);
+        return new CallContext(
+                name, caller, source, deadlineNanos, request, Mode.WEB_HOOK, memory, permissions, environment);
     }
 
     /**
@@ -106,7 +114,8 @@ public final class CallContext {
      */
     public CallContext authorizedFor(ServiceOperation operation, String resource) throws ServiceException {
         authorize(operation, resource);
-        return new CallContext(name, caller, source, deadlineNanos, request, Mode.AUTHORIZED, memory, environment);
+        return new CallContext(
+                name, caller, source, deadlineNanos, request, Mode.AUTHORIZED, memory, permissions, environment);
     }
 
     /** Returns a copy whose deadline is at most this far away, for a protocol whose requests have none. */
@@ -119,12 +128,13 @@ public final class CallContext {
                 request,
                 mode,
                 memory,
+                permissions,
                 environment);
     }
 
     /** Returns a copy whose memory counts against the node's budget. A protocol with limits of its own need not use this. */
     public CallContext withMemory(RequestMemory.Share share) {
-        return new CallContext(name, caller, source, deadlineNanos, request, mode, share, environment);
+        return new CallContext(name, caller, source, deadlineNanos, request, mode, share, permissions, environment);
     }
 
     /** Returns when this call may take so much heap in all, until it ends. May block briefly. */
@@ -195,6 +205,7 @@ public final class CallContext {
      */
     public void authorize(ServiceOperation operation, String log) throws ServiceException {
         requireValidToken();
+        notePermissions();
         try {
             if (operation == ServiceOperation.LIST) {
                 caller.requireSomeLog();
@@ -204,6 +215,18 @@ public final class CallContext {
         } catch (AccessRefusedException e) {
             throw ServiceException.accessRefused(e, source.refused(name, e));
         }
+    }
+
+    void notePermissions() {
+        if (permissions.get() == null) {
+            permissions.compareAndSet(null, caller.storedPermissions());
+        }
+    }
+
+    /** Returns whether the caller's stored permissions differ from those that were noted, and notes the present ones. */
+    boolean permissionsHaveChanged() {
+        Object now = caller.storedPermissions();
+        return !now.equals(permissions.getAndSet(now));
     }
 
     /** Throws if the caller's access token has expired or was withdrawn since the call began. */

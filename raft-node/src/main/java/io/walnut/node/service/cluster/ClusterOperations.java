@@ -212,7 +212,10 @@ public final class ClusterOperations {
                                 sealed.cleanableBytes() + sealed.packableBytes(),
                                 use.dueBytes()),
                         use.largestLogs(),
-                        use.recovery()))
+                        new NodeStatus.ForRecovery(
+                                use.recovery().deletedLogs(),
+                                use.recovery().deletedBytes(),
+                                use.recovery().backupBytes())))
                 .orElse(null);
     }
 

@@ -1,6 +1,5 @@
 package io.walnut.node.service.cluster;
 
-import io.walnut.node.raft.clean.SpaceUse;
 import io.walnut.wal.logs.machine.LargestLogs;
 import java.util.List;
 import java.util.function.Predicate;
@@ -44,7 +43,10 @@ public record NodeStatus(
             String oldestLog,
             SealedSpace sealed,
             List<LargestLogs.LocalSize> largestLogs,
-            SpaceUse.ForRecovery recovery) {}
+            ForRecovery recovery) {}
+
+    /** What stays so that mistakes can be undone, as the message {@code DiskUse} describes it. */
+    public record ForRecovery(long deletedLogs, long deletedBytes, long backupBytes) {}
 
     /** What the sealed segments hold, as the message {@code DiskUse} describes it. */
     public record SealedSpace(

@@ -18,6 +18,9 @@ public final class DeletedLogExpiry {
     /** While space is short, the older half of the deletions goes after each such pause, during which the last purge frees its space. */
     private static final long PAUSE_MS = 10_000;
 
+    /** A command is refused before the state has quite reached its limit. */
+    private static final int FULL_HEAP_PERCENT = 95;
+
     private final RaftMember group;
     private final FreeSpaceGuard freeSpace;
     private final HeapGuard heap;
@@ -47,7 +50,7 @@ public final class DeletedLogExpiry {
     /** Returns whether all deleted logs must go at once. */
     boolean isFull() {
         return freeSpace.isFull()
-                || heap.usage().bytes() >= heap.smallestLimit().bytes();
+                || heap.usage().bytes() >= heap.smallestLimit().bytes() / 100 * FULL_HEAP_PERCENT;
     }
 
     private boolean isNearlyFull() {

@@ -199,6 +199,7 @@ class GroupFailoverTest {
         cluster.walnut().createLog("unseen/0");
 
         assertThat(fetch(cluster, "unseen", partition, true)).isEqualTo("-1");
+        cluster.walnut().listDeleted("unseen").forEach(cluster.walnut()::purge);
         await("the log has the delete", () -> {
             try (var reader = cluster.walnut().read(Groups.LOG_NAME, 0)) {
                 return StreamSupport.stream(reader.spliterator(), false)
