@@ -45,7 +45,7 @@ class PortableScriptsTest {
 
     /** These run in the Linux image, or install and start a Docker engine on Debian. */
     private static final Set<String> LINUX_ONLY =
-            Set.of("api.sh", "await.sh", "rollback.sh", "rollout.sh", "test.sh", "ensure-engine.sh");
+            Set.of("api.sh", "await.sh", "rollback.sh", "rollout.sh", "test.sh", "ensure-engine.sh", "watch");
 
     private static Pattern anyOf(String... patterns) {
         return Pattern.compile(String.join("|", patterns));

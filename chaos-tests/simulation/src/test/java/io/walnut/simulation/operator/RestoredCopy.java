@@ -52,7 +52,8 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
     /** Restores the whole topic of a partition, unless it has lost records. */
     void restoreAndCompare(ModelLog log, BackupLocation.Copy copy) throws IOException {
         LogStateMachine model = expected.expected;
-        var _ = model.apply(Math.max(index + 1, model.nextLsn()), new Command.Upgrade(StateVersion.latest()).encode());
+        var _ = model.apply(
+                Math.max(index + 1, model.nextLsn()), new Command.Upgrade(StateVersion.WHOLE_RESTORES).encode());
         KnownTopic topic = model.topics()
                 .of(log.name)
                 .filter(_ -> log.existsAt(index) || log.isRecoverableAt(index))

@@ -187,10 +187,10 @@ final class BackupState implements AutoCloseable {
         archived = new ArchiveReader(packs, CACHE_BYTES, READ_TIMEOUT, Environment.system());
     }
 
-    /** Switches a finished state to the latest version, which stores the topics that an older one guesses. */
+    /** Switches a finished state to a version that stores the topics which an older one guesses. */
     void upgrade() {
         ByteBuffer _ = replicated.apply(
-                Math.max(index() + 1, state().nextLsn()), new Command.Upgrade(StateVersion.latest()).encode());
+                Math.max(index() + 1, state().nextLsn()), new Command.Upgrade(StateVersion.WHOLE_RESTORES).encode());
     }
 
     /** Returns the last entry, or -1. */

@@ -9,7 +9,6 @@ import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.image.ImagePacks;
-import io.walnut.wal.logs.image.ImageReader;
 import io.walnut.wal.tool.SegmentFile;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
@@ -166,7 +165,7 @@ public record SnapshotImage(
     }
 
     public static List<BackupMark> backupMarks(Path file) throws IOException {
-        return readLogs(file, ImageReader::backupMarks);
+        return readLogs(file, ImagePacks::backupMarks);
     }
 
     public static int stateVersion(Path file) throws IOException {

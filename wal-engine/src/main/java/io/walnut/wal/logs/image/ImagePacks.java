@@ -2,6 +2,7 @@ package io.walnut.wal.logs.image;
 
 import static io.walnut.wal.logs.Varint.putVarint;
 
+import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.ImageInput;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.archive.Extent;
@@ -35,6 +36,13 @@ public final class ImagePacks {
         List<PackTable.Saved> found = new ArrayList<>();
         var _ = ImageReader.read(image, _ -> {}, found::add, _ -> {}, _ -> {}, _ -> {}, (_, _) -> {});
         return found.isEmpty() ? List.of() : found.getFirst().packs();
+    }
+
+    /** Returns the marks of backups in an image. Loads no logs into the heap. */
+    public static List<BackupMark> backupMarks(InputStream image) throws IOException, MalformedException {
+        List<BackupMark> marks = new ArrayList<>();
+        var _ = ImageReader.read(image, _ -> {}, _ -> {}, _ -> {}, _ -> {}, marks::add, (_, _) -> {});
+        return marks;
     }
 
     /** Returns the version of the state in an image. */

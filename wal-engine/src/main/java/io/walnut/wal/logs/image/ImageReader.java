@@ -141,13 +141,6 @@ public final class ImageReader {
         }
     }
 
-    /** Returns the marks of backups in an image. Loads no logs into the heap. */
-    public static List<BackupMark> backupMarks(InputStream image) throws IOException, MalformedException {
-        List<BackupMark> marks = new ArrayList<>();
-        Header _ = read(image, _ -> {}, _ -> {}, _ -> {}, _ -> {}, marks::add, (_, _) -> {});
-        return marks;
-    }
-
     /** Reads the content of a layer. */
     static void readLayer(InputStream source, long count, long nextLogId, Taker logs)
             throws IOException, MalformedException {
