@@ -99,11 +99,11 @@ final class CommandHandler implements QueueConsumer.Handler {
         }
     }
 
-    private @Nullable Output output() {
+    private @Nullable CommandOutput output() {
         if (options.resultLog != null) {
-            return Output.asResult();
+            return CommandOutput.asResult();
         }
-        return options.sharedOutput == null ? null : Output.asLinesTo(options.sharedOutput);
+        return options.sharedOutput == null ? null : CommandOutput.asLinesTo(options.sharedOutput);
     }
 
     private void requireStarted(int code) throws CannotStartException {

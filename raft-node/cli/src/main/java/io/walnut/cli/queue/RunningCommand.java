@@ -36,7 +36,7 @@ final class RunningCommand implements AutoCloseable {
 
     private final @Nullable Pipe outputPipe;
     private final byte[] input;
-    private final @Nullable Output output;
+    private final @Nullable CommandOutput output;
     private final Duration killAfter;
 
     /** Also the id of the command's session and process group. */
@@ -51,7 +51,8 @@ final class RunningCommand implements AutoCloseable {
      * @param output where the command's standard output goes; null to share that of this process
      * @param killAfter the time between SIGTERM and SIGKILL
      */
-    RunningCommand(Program program, List<String> environment, byte[] input, @Nullable Output output, Duration killAfter)
+    RunningCommand(
+            Program program, List<String> environment, byte[] input, @Nullable CommandOutput output, Duration killAfter)
             throws CannotStartException {
         this.input = input;
         this.killAfter = killAfter;

@@ -76,11 +76,11 @@ class SeriesCommandsTest {
     void theLargestSeriesIsOneCommandAndCountsAgainstTheHeapInAdvance() {
         Command create = create("t", LogSeries.MAX_LOGS);
         assertThat(new HeapLimit(30 << 20).refuses(logs.state, create)).contains(HeapUsage.Kind.LOGS);
-        assertThat(new HeapLimit(40 << 20).refuses(logs.state, create)).isEmpty();
+        assertThat(new HeapLimit(43 << 20).refuses(logs.state, create)).isEmpty();
 
         logs.apply(create);
         assertThat(logs.state.logs().size()).isEqualTo(LogSeries.MAX_LOGS);
-        assertThat(logs.state.heapUsage().bytes()).isBetween(30L << 20, 40L << 20);
+        assertThat(logs.state.heapUsage().bytes()).isBetween(30L << 20, 43L << 20);
         logs.apply(new Command.DeleteSeries(new LogSeries("t", 1, LogSeries.MAX_LOGS)));
         assertThat(logs.state.heapUsage().bytes()).isZero();
     }

@@ -7,25 +7,25 @@ import java.io.PrintStream;
 import org.jspecify.annotations.Nullable;
 
 /** Takes what one run of a command prints. Used by one thread. */
-final class Output {
+final class CommandOutput {
     /** A longer line is passed on in parts. */
     private static final int MAX_LINE_BYTES = 1 << 20;
 
     private final ByteArrayOutputStream held = new ByteArrayOutputStream();
     private final @Nullable PrintStream shared;
 
-    private Output(@Nullable PrintStream shared) {
+    private CommandOutput(@Nullable PrintStream shared) {
         this.shared = shared;
     }
 
     /** Keeps the output, as the result of a job. */
-    static Output asResult() {
-        return new Output(null);
+    static CommandOutput asResult() {
+        return new CommandOutput(null);
     }
 
     /** Passes on whole lines, so that those of several commands do not mix. */
-    static Output asLinesTo(PrintStream shared) {
-        return new Output(shared);
+    static CommandOutput asLinesTo(PrintStream shared) {
+        return new CommandOutput(shared);
     }
 
     void add(byte[] bytes) {
