@@ -3,8 +3,11 @@ package io.walnut.cli.backup;
 import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.output.ExitCode;
 import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.protocol.admin.v1.GetUpgradeStatusRequest;
+import io.walnut.protocol.admin.v1.UpgradeServiceGrpc;
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.StateVersion;
@@ -102,7 +105,7 @@ final class RestoreLogCommand implements Callable<Integer> {
             }
             err.flush();
             long records;
-            if (walnut.status().stateVersion() >= StateVersion.WHOLE_RESTORES) {
+            if (canRestoreWhole(walnut)) {
                 records = new WholeRestore(restored, log, walnut.admin()::call, name, err)
                         .run(new WholeRestore.Choices(skipTo, skipLost, keepExpired, System.currentTimeMillis()));
             } else if (single && !skipLost) {
@@ -127,6 +130,25 @@ final class RestoreLogCommand implements Callable<Integer> {
             return ExitCode.DAMAGED;
         } finally {
             DurableFiles.deleteTree(scratch);
+        }
+    }
+
+    /** The status of a node has only the version that it supports. A new cluster switches to that version with its first log. */
+    private static boolean canRestoreWhole(Walnut walnut) {
+        if (walnut.status().stateVersion() < StateVersion.WHOLE_RESTORES) {
+            return false;
+        }
+        try {
+            int version = walnut.admin()
+                    .call(UpgradeServiceGrpc.getGetUpgradeStatusMethod(), GetUpgradeStatusRequest.getDefaultInstance())
+                    .getStateVersion();
+            return version >= StateVersion.WHOLE_RESTORES
+                    || (version == 1 && walnut.list("").isEmpty());
+        } catch (WalnutException e) {
+            if (e.retryable()) {
+                throw e;
+            }
+            return false; // the leader runs a release without that call
         }
     }
 }
