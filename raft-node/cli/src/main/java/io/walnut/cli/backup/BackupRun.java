@@ -132,7 +132,7 @@ final class BackupRun implements AutoCloseable {
     /** Returns whether a stored backup does not continue the earlier ones. */
     boolean beginsNewLine(Backup backup) {
         Backup.Replay replay = backup.replay();
-        return last != null && replay != null && replay.line().equals(backup.id());
+        return lastIndex >= 0 && replay != null && replay.line().equals(backup.id());
     }
 
     long copiedBytes() {
@@ -189,7 +189,15 @@ final class BackupRun implements AutoCloseable {
                     packs.whole(),
                     null);
             if (points != null) {
-                backup = backup.with(points.of(backup, SnapshotImage.backupMarks(imageFile)));
+                // Nothing can prove that it continues a backup whose description is damaged.
+                boolean followsDamaged = lastIndex
+                        != (last == null
+                                ? -1
+                                : BackupId.parse(last.id()).orElseThrow().index());
+                backup = backup.with(
+                        followsDamaged
+                                ? points.newLine(backup)
+                                : points.of(backup, SnapshotImage.backupMarks(imageFile)));
             }
             lock.keep();
             archive.location().put(Archive.BACKUPS + "/" + backup.id(), backup.encode());

@@ -49,6 +49,10 @@ final class ReplayPoints {
         }
     }
 
+    Backup.Replay newLine(Backup backup) {
+        return new Backup.Replay(backup.id(), index, index, 0, List.of());
+    }
+
     /** @param marks those in the image of the backup */
     Backup.Replay of(Backup backup, List<BackupMark> marks) throws IOException, InterruptedException {
         String line = backup.id();
@@ -58,7 +62,7 @@ final class ReplayPoints {
             // at its very end.
             if (marks.stream().noneMatch(mark -> mark.fingerprint() == fingerprint)
                     && !BackupOverlap.compare(archive, id(earlier), backup).proven()) {
-                return new Backup.Replay(line, index, index, 0, List.of());
+                return newLine(backup);
             }
             Backup.Replay before = earlier.replay();
             line = before == null ? earlier.id() : before.line();
