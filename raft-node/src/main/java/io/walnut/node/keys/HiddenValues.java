@@ -12,7 +12,6 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -127,22 +126,13 @@ public final class HiddenValues {
                 .map(record -> new Hashed(KeyHash.of(record.key), record))
                 .sorted(Comparator.comparing(Hashed::hash))
                 .toList();
-        Map<Integer, List<Hashed>> byPartition = new TreeMap<>();
-        if (topic.partitions() <= KeyPartitions.MAX_SEARCHED) {
-            IntStream.range(0, topic.partitions()).forEach(number -> byPartition.put(number, sorted));
-        } else {
-            sorted.forEach(each -> KeyPartitions.searched(topic, each.record.key)
-                    .forEach(number -> byPartition
-                            .computeIfAbsent(number, _ -> new ArrayList<>())
-                            .add(each)));
-        }
-        List<Search> searches = new ArrayList<>();
-        byPartition.forEach((number, itsKeys) -> state.logs()
-                .describe(topic.partition(number))
+        return IntStream.range(0, topic.partitions())
+                .mapToObj(number -> state.logs().describe(topic.partition(number)))
+                .flatMap(Optional::stream)
                 .filter(other ->
                         other.id() != logId && state.logs().policy(other.id()).compactByKey())
-                .ifPresent(other -> searches.add(new Search(other, itsKeys))));
-        return searches;
+                .map(other -> new Search(other, sorted))
+                .toList();
     }
 
     private void eachOlderValue(long logId, Search search, ObjLongConsumer<Candidate> found)

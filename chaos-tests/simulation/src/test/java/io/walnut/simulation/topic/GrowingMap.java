@@ -57,7 +57,7 @@ public final class GrowingMap implements Activity {
     private final Map<String, Optional<KeyMap.Found>> seen = new HashMap<>();
 
     private final List<FirstAttempt> repeatable = new ArrayList<>();
-    private final Set<ModelRecord> questioned = new HashSet<>();
+    private final Set<List<Object>> questioned = new HashSet<>();
     private Fence fence;
     private long lastEventMs;
 
@@ -440,10 +440,12 @@ public final class GrowingMap implements Activity {
         }
         boolean holds = expected == null ? !wasPresent : wasPresent && KeyMap.isAt(last, expected);
         boolean sameOffset = expected != null && wasPresent && last.offset == expected.offset();
-        // An offset alone does not tell the partitions apart. The leader refuses it once.
+        // An offset alone does not tell the partitions apart. The leader refuses it once for each caller.
         boolean ambiguous = !namesLog && spread;
-        boolean refusedBefore =
-                (last != null && reply.code() == Code.KEY_MISMATCH) ? !questioned.add(last) : questioned.contains(last);
+        boolean refusedBefore = last != null
+                && (reply.code() == Code.KEY_MISMATCH
+                        ? !questioned.add(List.of(writer, last))
+                        : questioned.contains(List.of(writer, last)));
         check(
                 holds
                         ? reply.ok()

@@ -201,6 +201,20 @@ class TopicsByNameTest {
     }
 
     @Test
+    void aLargeTopicFindsAKeyInAnyPartition() {
+        PartitionedLog topic = create("wide", 1_200, LogSettings.KEEP_ALL.withCompactByKey(true));
+        byte[] key = "k".getBytes(UTF_8);
+        int home = PartitionedLog.partitionOf(key, 1_200);
+
+        topic.append(AppendCondition.keyAbsent(key), put("k", "old"));
+        walnut.append("wide/" + (home + 7) % 1_200, put("k", "new"));
+        assertThat(topic.get(key).orElseThrow().record().value()).asString().isEqualTo("new");
+
+        topic.append(Record.delete(key));
+        assertThat(topic.get(key)).isEmpty();
+    }
+
+    @Test
     void aQueueOfOnePartitionIsNotThatOfTheTopic() {
         PartitionedLog topic = create("parts", 2, LogSettings.KEEP_ALL);
         topic.appendAll(new AppendCondition(-1, 0), puts("old"));

@@ -1,7 +1,6 @@
 package io.walnut.node.service.append;
 
 import io.walnut.node.keys.IdempotencyLog;
-import io.walnut.node.keys.KeyPartitions;
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
@@ -164,14 +163,11 @@ public final class KeyLookups {
         leader.requireStateVersion(StateVersion.KEY_CHECKS);
         List<LogInfo> logs = new ArrayList<>(topic == null ? List.of(log) : List.of());
         if (topic != null) {
-            for (int partition : KeyPartitions.searched(topic, key)) {
+            for (int partition = 0; partition < topic.partitions(); partition++) {
                 logs.add(topics.partition(topic, partition));
             }
         }
         long untilNanos = environment.nanoTime() + CONDITION_MEMORY_NANOS;
-        if (topic != null && logs.size() < topic.partitions()) {
-            IntStream.range(0, SLOTS).forEach(slot -> fingerprintUntilNanos.set(slot, untilNanos));
-        }
         logs.forEach(each -> fingerprintUntilNanos.set(slot(each), untilNanos));
         // In this order, every write of the key is seen by the state or by one of the two lookups.
         long writeCount = replica.keys().writeCount();
@@ -207,7 +203,7 @@ public final class KeyLookups {
         boolean elsewhere = newest != null
                 && found == expected
                 && (keys.keyLog() == null
-                        ? topics.isAmbiguous(writes, key)
+                        ? topics.isAmbiguous(call, writes, key)
                         : !keys.keyLog().equals(newest.log().name()));
         return new Found(
                 new KeyChecks.Condition(

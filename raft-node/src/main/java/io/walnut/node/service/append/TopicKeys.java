@@ -1,7 +1,6 @@
 package io.walnut.node.service.append;
 
 import com.google.common.cache.CacheBuilder;
-import io.walnut.node.keys.KeyPartitions;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
@@ -31,11 +30,14 @@ public final class TopicKeys {
     private final LogReplica replica;
     private final LogLeader leader;
 
-    /** The records for which an ambiguous condition has been refused, with the time from which such conditions are accepted. */
-    private final Map<List<Long>, Long> acceptedFromNanos = CacheBuilder.newBuilder()
+    /** The ambiguous conditions that have been refused, with the time from which they are accepted. */
+    private final Map<Refusal, Long> acceptedFromNanos = CacheBuilder.newBuilder()
             .maximumSize(MAX_QUESTIONED)
-            .<List<Long>, Long>build()
+            .<Refusal, Long>build()
             .asMap();
+
+    /** Callers that have the same user and address count as one. */
+    private record Refusal(String caller, long logId, long offset) {}
 
     /** The newest record of a key in one log. */
     public record Write(int partition, LogInfo log, LogReplica.KeyWrite write) {
@@ -73,17 +75,10 @@ public final class TopicKeys {
     public List<Write> writes(KnownTopic topic, ByteBuffer key, long deadlineNanos) throws ServiceException {
         while (true) {
             List<Write> writes = new ArrayList<>();
-            for (int partition : KeyPartitions.searched(topic, key)) {
+            for (int partition = 0; partition < topic.partitions(); partition++) {
                 write(topic, partition, key, deadlineNanos).ifPresent(writes::add);
             }
             writes.sort(Comparator.comparing((Write each) -> each.write.order()).reversed());
-            if (writes.isEmpty() && topic.partitions() > KeyPartitions.MAX_SEARCHED) {
-                throw ServiceException.refused("the key is not in '"
-                        + topic.partition(KeyPartitions.home(key, topic.partitions()))
-                        + "', where Kafka's Java producer puts it, and topic '" + topic.name() + "' has more than "
-                        + KeyPartitions.MAX_SEARCHED
-                        + " partitions, too many to search; name the partition of the key");
-            }
             if (writes.isEmpty() || !writes.getFirst().live()) {
                 return writes;
             }
@@ -114,21 +109,25 @@ public final class TopicKeys {
         }
         LogInfo log = partition(topic, partition);
         LogLookup.requireCompacted(replica, log);
+        if (log.startOffset() == log.endOffset()) {
+            return Optional.empty();
+        }
         return replica.newestWrite(log, key, deadlineNanos).map(write -> new Write(partition, log, write));
     }
 
     /**
      * Returns whether to refuse a condition that names the right offset, but no partition. The key may have had that offset in another
-     * partition too, and the caller may have seen it there. A caller that is refused gets the key again, so the condition is
+     * partition too, and the caller may have seen it there. A caller that is refused gets the key again, so its condition is
      * accepted after {@link #noteRefusal}, once the record is older than {@link #GET_TO_APPEND}.
      *
      * @param writes from {@link #writes}
      */
-    public boolean isAmbiguous(List<Write> writes, ByteBuffer key) throws ServiceException {
+    public boolean isAmbiguous(CallContext call, List<Write> writes, ByteBuffer key) throws ServiceException {
         Write newest = writes.getFirst();
         for (Write older : writes.subList(1, writes.size())) {
             if (older.offset() >= newest.offset() && mayHaveHad(older.log, newest.offset(), key)) {
-                Long fromNanos = acceptedFromNanos.get(List.of(newest.log.id(), newest.offset()));
+                Long fromNanos = acceptedFromNanos.get(
+                        new Refusal(call.principalAndAddress(), newest.log.id(), newest.offset()));
                 return fromNanos == null || replica.environment().nanoTime() - fromNanos < 0;
             }
         }
@@ -139,8 +138,8 @@ public final class TopicKeys {
     public void noteRefusal(CallContext call, long logId, long offset) {
         Environment environment = replica.environment();
         long waitNanos = isRecent(logId, offset) ? GET_TO_APPEND.toNanos() : 0;
-        long fromNanos =
-                acceptedFromNanos.computeIfAbsent(List.of(logId, offset), _ -> environment.nanoTime() + waitNanos);
+        long fromNanos = acceptedFromNanos.computeIfAbsent(
+                new Refusal(call.principalAndAddress(), logId, offset), _ -> environment.nanoTime() + waitNanos);
         long leftNanos = Math.min(fromNanos - environment.nanoTime(), call.remainingNanos() / 2);
         try {
             if (leftNanos > 0) {

@@ -252,7 +252,7 @@ public final class TopicRouter {
                 && batch.keys().keyLog() == null
                 && newest.live()
                 && newest.offset() == batch.keys().keyOffset()
-                && keys.isAmbiguous(writes, key)) {
+                && keys.isAmbiguous(call, writes, key)) {
             keys.noteRefusal(call, newest.log().id(), newest.offset());
             throw ServiceException.rejected(new Result.Rejection(
                     Reason.KEY_MISMATCH,
@@ -351,14 +351,14 @@ public final class TopicRouter {
             if (!record.deletes() || key == null) {
                 return;
             }
-            for (int partition : KeyPartitions.searched(topic, key)) {
+            for (int partition = 0; partition < topic.partitions(); partition++) {
                 if (partition != route.partitions().get(record.ordinal())
                         && searched.test(partition)
                         && replica.logs()
                                 .policy(keys.partition(topic, partition).id())
                                 .compactByKey()
                         && keys.write(topic, partition, key, deadlineNanos)
-                                .filter(other -> other.live() || always.contains(partition))
+                                .filter(always.contains(partition) ? _ -> true : TopicKeys.Write::live)
                                 .isPresent()) {
                     copies.add(new TopicRoute.Copy(record.ordinal(), partition));
                     bytes[0] += Math.max(COPY_BYTES, record.size());
