@@ -85,6 +85,7 @@ class StandbyArchiveTest {
 
         try (Walnut walnut = regions.connect("host2")) {
             walnut.delete("orders");
+            walnut.listDeleted("orders").forEach(walnut::purge);
         }
         await(
                 "the deletion of the copies",

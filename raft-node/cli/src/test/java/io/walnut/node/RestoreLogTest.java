@@ -17,6 +17,7 @@ import io.walnut.client.DeletedLog;
 import io.walnut.client.Header;
 import io.walnut.client.Job;
 import io.walnut.client.JobQueue;
+import io.walnut.client.LogAppend;
 import io.walnut.client.LogInfo;
 import io.walnut.client.LogReader;
 import io.walnut.client.LogSettings;
@@ -30,6 +31,7 @@ import io.walnut.node.grpc.admin.RemoteImport;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
+import java.io.StringWriter;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -106,6 +108,14 @@ class RestoreLogTest {
                                         cluster.endpoints()),
                                 Stream.of(more))
                         .toArray());
+    }
+
+    private String warningsOfRestore(String log, String name) {
+        var err = new StringWriter();
+        run(0, err, new Object[] {
+            "backup", "restore-log", backups, log, "--as", name, "--endpoints", cluster.endpoints()
+        });
+        return err.toString();
     }
 
     /** Returns all that a restore promises to keep of each record. */
@@ -324,6 +334,42 @@ class RestoreLogTest {
         backUp();
         restore(0, "brief", "brief");
         assertThat(LogContractTest.values(walnut.read("brief", 0))).containsExactly("only");
+    }
+
+    @Test
+    void theSearchWarnsIfALaterLogOfThatNameMayBeMissing() throws Exception {
+        walnut.createLog("early");
+        backUp();
+        walnut.delete("early");
+        walnut.listDeleted("early").forEach(walnut::purge);
+        backUp();
+        assertThat(warningsOfRestore("early", "early-1")).doesNotContain("warning");
+
+        walnut.createLog("filler-1");
+        String middle = backUp().get("id").asText();
+        walnut.createLog("filler-2");
+        backUp();
+        try (Stream<Path> files = Files.walk(backups)) {
+            Files.delete(files.filter(file -> file.getFileName().toString().startsWith(middle))
+                    .findFirst()
+                    .orElseThrow());
+        }
+        assertThat(warningsOfRestore("early", "early-2")).contains("may lack the entries from index", "was created at");
+    }
+
+    @Test
+    void partitionsAreNotRestoredOneAtATimeIfThatCouldChangeAKey() throws Exception {
+        walnut.partitioned("tied").create(2, LogSettings.KEEP_ALL.withCompactByKey(true));
+        walnut.appendAll(List.of(LogAppend.to("tied/0", keyed("a")), LogAppend.to("tied/1", keyed("a"), keyed("b"))));
+        backUp();
+        restore(0, "tied/0", "same-values/0");
+
+        walnut.appendAll(List.of(
+                LogAppend.to("tied/0", keyed("b")), LogAppend.to("tied/1", Record.delete("b".getBytes(UTF_8)))));
+        backUp();
+        assertThat(restore(1, "tied/0", "one-by-one/0")).contains("in the same millisecond", "the whole topic 'tied'");
+        restore(0, "tied", "whole");
+        assertThat(walnut.partitioned("whole").get("b".getBytes(UTF_8))).isPresent();
     }
 
     @Test

@@ -175,8 +175,14 @@ final class BackupState implements AutoCloseable {
         }
     }
 
-    /** Aborts the open transactions, as a restore of the whole cluster does. Reads may begin afterwards. */
+    /** Reads may begin afterwards. */
     void finish() {
+        abortTransactions();
+        archived = new ArchiveReader(packs, CACHE_BYTES, READ_TIMEOUT, Environment.system());
+    }
+
+    /** Aborts the open transactions, as a restore of the whole cluster does. */
+    void abortTransactions() {
         long lsn = index();
         for (TransactionInfo known : state().transactions().all()) {
             if (known.status() == TransactionInfo.Status.OPEN) {
@@ -184,7 +190,6 @@ final class BackupState implements AutoCloseable {
                         ++lsn, new Command.EndTransaction(0, known.id(), known.producer(), false).encode());
             }
         }
-        archived = new ArchiveReader(packs, CACHE_BYTES, READ_TIMEOUT, Environment.system());
     }
 
     /** Switches a finished state to a version that stores the topics which an older one guesses. */

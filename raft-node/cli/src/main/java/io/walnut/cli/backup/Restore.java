@@ -7,7 +7,6 @@ import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.wal.BatchTooLargeException;
 import io.walnut.wal.WalRecord;
-import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackIds;
 import io.walnut.wal.logs.command.Command;
@@ -21,7 +20,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -107,82 +105,22 @@ public final class Restore implements AutoCloseable {
      */
     BackupState stateWith(String log, boolean search, boolean onlyDeleted, Path scratch)
             throws IOException, InterruptedException {
-        List<Long> points = search
-                ? Stream.concat(ids.reversed().stream().map(BackupId::index), Stream.of(-1L))
-                        .distinct()
-                        .toList()
-                : List.of(index(scratch));
-        for (long index : points) {
-            int before = countUpTo(index);
-            BackupState restored = new BackupState(archive, scratch.resolve("state"));
-            try {
-                if (before > 0) {
-                    restored.load(archive.read(ids.get(before - 1)));
-                }
-                if (restored.index() < index) {
-                    restored.replay(read(before), index);
-                }
-                boolean mayBeDeleted = search
-                        && before < ids.size()
-                        && (deletesIn(before, log)
-                                || (!onlyDeleted && !restored.logsOf(log).isEmpty())
-                                || restored.state().deletedLogs().has(log));
-                boolean deletedLater = mayBeDeleted
-                        && restored.replayCreations(
-                                read(before), ids.get(before).index(), log, onlyDeleted);
-                Optional<LogInfo> found =
-                        restored.logsOf(log).stream().findFirst().filter(_ -> !onlyDeleted || deletedLater);
-                if (restored.state().deletedLogs().has(log)) {
-                    if (found.isEmpty()) {
-                        restored.finish();
-                        restored.state().deletedLogs().reveal(log);
-                        return restored;
-                    }
-                    // Producers often create a deleted log again, and the new one is rarely what the user wants back.
-                    if (search
-                            && !deletedLater
-                            && restored.state().deletedLogs().hasArchived(log)) {
-                        throw new IOException("the backup has a deleted log '" + log
-                                + "' and a new one of that name; add --deleted for the first, or --to-index " + index
-                                + " for the second");
-                    }
-                }
-                if (found.isPresent()) {
-                    if (search && before < ids.size() && !restored.replayUntilDeleted(read(before), found.get())) {
-                        throw new IOException("log '" + log + "' was deleted later than index " + restored.index()
-                                + ", but no backup has the entries in between, so its last records may be missing. Nothing was restored; to restore the log up to offset "
-                                + restored.state()
-                                        .logs()
-                                        .describe(found.get().id())
-                                        .orElseThrow()
-                                        .endOffset() + ", add --to-index "
-                                + restored.index());
-                    }
-                    restored.finish();
-                    return restored;
-                }
-            } catch (IOException | InterruptedException | RuntimeException e) {
-                restored.close();
-                throw e;
-            }
-            restored.close();
-        }
-        String wanted = (onlyDeleted ? "deleted log '" : "log '") + log;
-        throw new IOException(
-                search
-                        ? "no backup has a " + wanted
-                                + "'; check the name, or choose a point between two backups with --to-time"
-                        : "there was no " + wanted + "' at index " + points.getFirst()
-                                + "; check the name, or choose another point");
+        var finder = new LogSearch(archive, ids, this, log, onlyDeleted, scratch);
+        return search ? finder.last() : finder.at(index(scratch));
     }
 
-    /** Returns whether a backup says that the entries since the one before it, which must still exist, may delete a log. */
-    private boolean deletesIn(int position, String log) throws IOException {
-        Backup.Replay replay = archive.read(ids.get(position)).replay();
-        return replay != null
-                && replay.fromIndex()
-                        == (position == 0 ? -1 : ids.get(position - 1).index())
-                && replay.mayDelete(log);
+    /** Returns the last range of entries after an index that the backups are not known to have, such as "from index 3 to 9". */
+    Optional<String> gapAfter(long index) throws IOException {
+        for (int position = ids.size() - 1; position >= countUpTo(index); position--) {
+            Backup.Replay replay = archive.read(ids.get(position)).replay();
+            long previous = position == 0 ? -1 : ids.get(position - 1).index();
+            long known = replay != null && replay.fromIndex() == previous ? replay.toIndex() : previous;
+            if (known < ids.get(position).index()) {
+                return Optional.of("from index " + (Math.max(known, index) + 1) + " to "
+                        + ids.get(position).index());
+            }
+        }
+        return Optional.empty();
     }
 
     /** Returns the last entry of the chosen point. */
@@ -197,7 +135,7 @@ public final class Restore implements AutoCloseable {
         return index;
     }
 
-    private int countUpTo(long index) {
+    int countUpTo(long index) {
         return (int) ids.stream().filter(id -> id.index() <= index).count();
     }
 
@@ -214,7 +152,7 @@ public final class Restore implements AutoCloseable {
     }
 
     /** Reads a backup whose entries are to follow those of the one before it. */
-    private Backup read(int position) throws IOException, InterruptedException {
+    Backup read(int position) throws IOException, InterruptedException {
         Backup backup = archive.read(ids.get(position));
         if (position > 0 && !archive.read(ids.get(position - 1)).precedes(backup.history())) {
             throw new IOException("backups " + ids.get(position - 1) + " and " + backup.id()

@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -102,6 +103,13 @@ final class RestoreLogCommand implements Callable<Integer> {
             if (!deleted && (followsDeletion || restored.state().deletedLogs().has(log))) {
                 err.println(Printable.of(
                         "walnut: the backup also has an earlier, deleted '" + log + "'; --deleted chooses that one"));
+            }
+            if (!point.isGiven()) {
+                restore.gapAfter(restored.index())
+                        .ifPresent(gap -> err.println(
+                                Printable.of("walnut: warning: the backups may lack the entries " + gap + ". A later '"
+                                        + log + "' that existed only then cannot be restored; this one was created at "
+                                        + Instant.ofEpochMilli(source.createdMs()))));
             }
             err.flush();
             long records;

@@ -86,6 +86,9 @@ final class WholeRestore {
             throw new IOException("--skip-to is " + choices.skipTo + "; expected an offset up to the end of the log, "
                     + sources.getFirst().endOffset());
         }
+        if (target.getPartitions() == 0 && LogName.partitionNumber(target.getName()) >= 0) {
+            new SimultaneousWrites(backup).refuse(sources.getFirst());
+        }
         warnOfOtherLogs();
         BeginRestoreResponse begun = begin();
         List<RecordCopy.Progress> logs = IntStream.range(0, sources.size())

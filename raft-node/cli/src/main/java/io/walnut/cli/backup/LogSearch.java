@@ -1,0 +1,107 @@
+package io.walnut.cli.backup;
+
+import io.walnut.wal.logs.LogInfo;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Finds a state of the backups that has a log or topic. The caller closes that state. */
+record LogSearch(Archive archive, List<BackupId> ids, Restore restore, String log, boolean onlyDeleted, Path scratch) {
+    /** Advances a state to the log, and returns whether it has one. */
+    private interface Finder {
+        boolean find(BackupState state) throws IOException, InterruptedException;
+    }
+
+    BackupState at(long index) throws IOException, InterruptedException {
+        return open(index, state -> (!onlyDeleted && !state.logsOf(log).isEmpty()) || revealDeleted(state))
+                .orElseThrow(() -> new IOException("there was no " + wanted() + " at index " + index
+                        + "; check the name, or choose another point"));
+    }
+
+    /** Returns the last state of the log. Begins with the newest backup, and ends with the entries before the first. */
+    BackupState last() throws IOException, InterruptedException {
+        for (long index : Stream.concat(ids.reversed().stream().map(BackupId::index), Stream.of(-1L))
+                .distinct()
+                .toList()) {
+            Optional<BackupState> found = open(index, this::findBeforeNextBackup);
+            if (found.isPresent()) {
+                return found.get();
+            }
+        }
+        throw new IOException("no backup has a " + wanted()
+                + "; check the name, or choose a point between two backups with --to-time");
+    }
+
+    private String wanted() {
+        return (onlyDeleted ? "deleted log '" : "log '") + log + "'";
+    }
+
+    private Optional<BackupState> open(long index, Finder finder) throws IOException, InterruptedException {
+        int before = restore.countUpTo(index);
+        BackupState state = new BackupState(archive, scratch.resolve("state"));
+        try {
+            if (before > 0) {
+                state.load(archive.read(ids.get(before - 1)));
+            }
+            if (state.index() < index) {
+                state.replay(restore.read(before), index);
+            }
+            if (finder.find(state)) {
+                state.finish();
+                return Optional.of(state);
+            }
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            state.close();
+            throw e;
+        }
+        state.close();
+        return Optional.empty();
+    }
+
+    private boolean findBeforeNextBackup(BackupState state) throws IOException, InterruptedException {
+        long index = state.index();
+        int next = restore.countUpTo(index);
+        boolean deletedLater = next < ids.size()
+                && (mayDelete(next)
+                        || (!onlyDeleted && !state.logsOf(log).isEmpty())
+                        || state.state().deletedLogs().has(log))
+                && state.replayCreations(restore.read(next), ids.get(next).index(), log, onlyDeleted);
+        if (state.logsOf(log).isEmpty() || (onlyDeleted && !deletedLater)) {
+            return revealDeleted(state);
+        }
+        // Producers often create a deleted log again, and the new one is rarely what the user wants back.
+        if (!deletedLater && state.state().deletedLogs().hasArchived(log)) {
+            throw new IOException("the backup has a deleted log '" + log
+                    + "' and a new one of that name; add --deleted for the first, or --to-index " + index
+                    + " for the second");
+        }
+        LogInfo found = state.logsOf(log).getFirst();
+        if (next < ids.size() && !state.replayUntilDeleted(restore.read(next), found)) {
+            throw new IOException("log '" + log + "' was deleted later than index " + state.index()
+                    + ", but no backup has the entries in between, so its last records may be missing. Nothing was restored; to restore the log up to offset "
+                    + state.state().logs().describe(found.id()).orElseThrow().endOffset() + ", add --to-index "
+                    + state.index());
+        }
+        return true;
+    }
+
+    private boolean revealDeleted(BackupState state) {
+        boolean has = state.state().deletedLogs().has(log);
+        if (has) {
+            state.abortTransactions();
+            state.state().deletedLogs().reveal(log);
+        }
+        return has;
+    }
+
+    /** Returns whether a backup says that the entries since the one before it, which must still exist, may delete the log. */
+    private boolean mayDelete(int position) throws IOException {
+        Backup.Replay replay = archive.read(ids.get(position)).replay();
+        return replay != null
+                && replay.fromIndex()
+                        == (position == 0 ? -1 : ids.get(position - 1).index())
+                && replay.mayDelete(log);
+    }
+}
