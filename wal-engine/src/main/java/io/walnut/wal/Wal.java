@@ -350,6 +350,19 @@ public final class Wal implements AutoCloseable {
         engine.bypassPageCacheWhile(Objects.requireNonNull(condition));
     }
 
+    /**
+     * Lets a thread that waits for its record begin a small write beside those in flight, instead of waiting for their syncs. That shortens
+     * appends on a slow disk, and takes more writes. Call this before the first append.
+     *
+     * @param gap the least time from the beginning of the previous write. It limits the number of such writes per second
+     */
+    public void overlapWritesAfter(Duration gap) {
+        if (!gap.isPositive()) {
+            throw new IllegalArgumentException("the gap between writes is " + gap + "; expected a positive time");
+        }
+        engine.overlapWritesAfter(gap.toNanos());
+    }
+
     /** How durable writes reach the disk, and why. */
     public BackendInUse backend() {
         return engine.backend();

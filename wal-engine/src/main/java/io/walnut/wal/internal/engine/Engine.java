@@ -368,6 +368,15 @@ public final class Engine {
         state.storage.bypassPageCacheWhile(condition);
     }
 
+    public void overlapWritesAfter(long nanos) {
+        state.mutex.lock();
+        try {
+            writer.overlap.enable(nanos);
+        } finally {
+            state.mutex.unlock();
+        }
+    }
+
     // ---- monitoring
 
     public BackendInUse backend() {

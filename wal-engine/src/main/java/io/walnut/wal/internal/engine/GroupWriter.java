@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * <p>All methods are called with the mutex, held once, unless they say otherwise. It is released while a group is written.
  */
 final class GroupWriter implements EngineState.Writers {
-    /** A group of this size is written beside others. A smaller one waits for them and grows, which makes fewer writes. */
+    /** A group of this size is written beside others. A smaller one waits and grows, unless {@link WriteOverlap} allows it. */
     private static final long PIPELINED_BYTES = 64 << 10;
 
     /** In small segments, a smaller group is large enough. */
@@ -39,6 +39,7 @@ final class GroupWriter implements EngineState.Writers {
     private final WalObserver observer;
     private final long pipelinedBytes;
     final JoinWindow window;
+    final WriteOverlap overlap;
     private int threadsWriting;
     private final WaitersToWake toWake;
     private @Nullable WritePipeline pipeline;
@@ -52,6 +53,7 @@ final class GroupWriter implements EngineState.Writers {
         this.roller = roller;
         this.notifier = notifier;
         this.window = new JoinWindow(state);
+        this.overlap = new WriteOverlap(state.options.writesInFlight());
         this.toWake = new WaitersToWake(state.mutex);
         this.pipelinedBytes = Math.min(PIPELINED_BYTES, state.options.segmentBytes() / PIPELINED_PART);
         this.syncsEach = state.options.durability() instanceof Durability.Sync;
@@ -87,8 +89,8 @@ final class GroupWriter implements EngineState.Writers {
                 if (!locked) {
                     state.mutex.lock();
                     locked = true;
-                    if (parked != null && Thread.currentThread().equals(parked.nextWriter)) {
-                        parked.nextWriter = null;
+                    if (parked != null) {
+                        parked.stopWaiting();
                     }
                     continue;
                 }
@@ -99,10 +101,13 @@ final class GroupWriter implements EngineState.Writers {
                 } else if (own == null && !endOwnWrite()) {
                     state.changed.awaitUninterruptibly();
                 } else if (own != null && !endOwnWrite()) {
+                    long nanos = own.equals(groups.next()) && mayBegin() && hasRoomBeside(own)
+                            ? overlap.nanosLeft()
+                            : WriteOverlap.NEVER;
                     int since = own.addWaiter();
                     state.mutex.unlock();
                     locked = false;
-                    interrupted |= own.park(since);
+                    interrupted |= own.park(since, nanos);
                     parked = own;
                 }
             }
@@ -149,7 +154,7 @@ final class GroupWriter implements EngineState.Writers {
      * @param evenNothing whether it would also only sync
      */
     boolean mayWrite(boolean evenNothing) {
-        if (state.access.isExclusive() || window.isOpen() || state.lifecycle.failure() != null) {
+        if (!mayBegin()) {
             return false;
         }
         WriteGroup next = groups.next();
@@ -157,10 +162,16 @@ final class GroupWriter implements EngineState.Writers {
         if (inFlight == 0) {
             return next != null || evenNothing;
         }
+        return next != null && hasRoomBeside(next) && (next.padded() >= pipelinedBytes || overlap.nanosLeft() == 0);
+    }
+
+    private boolean mayBegin() {
+        return !state.access.isExclusive() && !window.isOpen() && state.lifecycle.failure() == null;
+    }
+
+    private boolean hasRoomBeside(WriteGroup next) {
         return syncsEach
-                && next != null
-                && inFlight < state.options.writesInFlight()
-                && next.padded() >= pipelinedBytes
+                && groups.inFlight() < state.options.writesInFlight()
                 && !roller.needsSegment(next.padded()); // a header proves that everything before it is durable
     }
 
@@ -274,6 +285,7 @@ final class GroupWriter implements EngineState.Writers {
         group.sync =
                 !durably ? WriteGroup.Sync.NONE : syncsEach ? WriteGroup.Sync.OWN_BYTES : WriteGroup.Sync.WHOLE_FILE;
         group.writeNanos = System.nanoTime();
+        overlap.began(group.writeNanos);
         tail.advance(group.padded());
     }
 
@@ -284,6 +296,7 @@ final class GroupWriter implements EngineState.Writers {
         state.counters.wrote(group.padded(), nanos, durably);
         if (durably) {
             window.wrote(nanos);
+            overlap.wrote(nanos);
         }
         if (group.unsynced != null) {
             tail.synced(Objects.requireNonNull(group.segment).baseLsn());

@@ -215,14 +215,30 @@ final class WriteGroup implements Uninterrupted.Io {
         return woken;
     }
 
-    /** Waits, without the mutex, until there is something to do. Returns whether the thread was interrupted. */
-    boolean park(int since) {
+    /**
+     * Waits, without the mutex, until there is something to do. Returns whether the thread was interrupted.
+     *
+     * @param nanos the longest wait, or {@link WriteOverlap#NEVER}
+     */
+    boolean park(int since, long nanos) {
         boolean interrupted = false;
         while (woken == since && !Thread.currentThread().equals(nextWriter)) {
+            if (nanos != WriteOverlap.NEVER) {
+                LockSupport.parkNanos(this, nanos);
+                return Thread.interrupted();
+            }
             LockSupport.park(this);
             interrupted |= Thread.interrupted();
         }
         return interrupted;
+    }
+
+    /** The calling thread has come back from {@link #park} before its record was done. */
+    void stopWaiting() {
+        waiters.remove(Thread.currentThread());
+        if (Thread.currentThread().equals(nextWriter)) {
+            nextWriter = null;
+        }
     }
 
     /** Asks a waiting thread to write. Returns false if there is none. */
