@@ -6,6 +6,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.metrics.TracedAppend;
 import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
+import io.walnut.node.task.SharedSync;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -31,8 +32,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Gathers the batches that clients append into Raft entries. Thread-safe.
  *
- * <p>Batches enter the log in the order of their {@link #append} calls. One thread of the batcher passes entries to
- * the log and syncs them, so callers never wait for the disk. Batches that arrive during a sync share the next entry.
+ * <p>Batches enter the log in the order of their {@link #append} calls. A thread of the batcher passes entries to the log and then
+ * syncs them, so callers never wait for the disk. Meanwhile another thread passes the next entries. Batches that arrive while the most
+ * entries are in flight share the next one.
  *
  * @param <R> the result per batch
  */
@@ -41,16 +43,19 @@ public final class AppendBatcher<R> implements AutoCloseable {
     private static final int MAX_BATCHES_PER_ENTRY = 4096;
     /** Entries grow beyond this size only if more is waiting than those in flight could hold. Smaller ones overlap better. */
     private static final int GOOD_ENTRY_BYTES = 512 << 10;
-    /** Below this load, only {@link #SMALL_ENTRIES} entries are in flight, so that more batches share the cost of each. */
+    /** Below this load, the {@link EntryWindow} limits the entries in flight, so that more batches share the cost of each. */
     private static final int LIGHT_LOAD_BYTES = 64 << 10;
-
-    private static final int SMALL_ENTRIES = 2;
 
     private final EntryLog<R> log;
     private final Bounds bounds;
     private final LongSupplier nanoClock;
     private final NodeMetrics metrics;
     private final ExecutorService sender;
+    private final SharedSync sync;
+
+    /** Held by the thread that passes entries to the log. Taken before {@link #lock}. */
+    private final ReentrantLock passing = new ReentrantLock();
+
     private final ScheduledExecutorService timer;
     private final PeriodicTask sweep = new PeriodicTask("enforce the deadlines of appends", this::expire);
 
@@ -61,6 +66,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
     private final ArrayDeque<PendingAppend<R>> gathered = new ArrayDeque<>();
     private final Set<Entry<R>> inFlight = new LinkedHashSet<>();
 
+    private final EntryWindow window = new EntryWindow();
     private long waitingBytes;
     private long admittedBytes;
     private boolean stopping;
@@ -78,7 +84,8 @@ public final class AppendBatcher<R> implements AutoCloseable {
      */
     public record Bounds(int inFlightEntries, int entryBytes, long inFlightBytes) {}
 
-    private record Entry<R>(List<PendingAppend<R>> batches, long bytes) {}
+    /** @param alone whether no other entry was in flight when it was passed to the log */
+    private record Entry<R>(List<PendingAppend<R>> batches, long bytes, long passedNanos, boolean alone) {}
 
     public AppendBatcher(EntryLog<R> log, Bounds bounds, NodeMetrics metrics, Environment environment) {
         this(
@@ -86,7 +93,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
                 bounds,
                 metrics,
                 environment::nanoTime,
-                Executors.newSingleThreadExecutor(environment.threads("append-sender")),
+                Executors.newFixedThreadPool(SharedSync.THREADS, environment.threads("append-sender")),
                 environment.newTimer("append-timer"));
     }
 
@@ -102,6 +109,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
         this.metrics = metrics;
         this.nanoClock = nanoClock;
         this.sender = sender;
+        this.sync = new SharedSync(log::sync);
         this.timer = timer;
     }
 
@@ -172,11 +180,16 @@ public final class AppendBatcher<R> implements AutoCloseable {
     }
 
     private void send() {
-        sendAsked.set(false);
-        for (Entry<R> entry = nextEntry(); entry != null; entry = nextEntry()) {
-            pass(entry);
+        passing.lock();
+        try {
+            sendAsked.set(false);
+            for (Entry<R> entry = nextEntry(); entry != null; entry = nextEntry()) {
+                pass(entry);
+            }
+        } finally {
+            passing.unlock();
         }
-        log.sync();
+        sync.run();
     }
 
     /** Called with the lock held. An idle batcher has no timer. */
@@ -191,7 +204,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
     private boolean isEntryDue() {
         return !gathered.isEmpty()
                 && inFlight.size() < bounds.inFlightEntries()
-                && (inFlight.size() < SMALL_ENTRIES || admittedBytes >= LIGHT_LOAD_BYTES);
+                && (inFlight.size() < window.entries() || admittedBytes >= LIGHT_LOAD_BYTES);
     }
 
     private @Nullable Entry<R> nextEntry() {
@@ -211,7 +224,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
                 bytes += next.sizeBytes();
                 batches.add(next);
             }
-            Entry<R> entry = new Entry<>(batches, bytes);
+            Entry<R> entry = new Entry<>(batches, bytes, nanoClock.getAsLong(), inFlight.isEmpty());
             inFlight.add(entry);
             return entry;
         } finally {
@@ -257,6 +270,9 @@ public final class AppendBatcher<R> implements AutoCloseable {
         lock.lock();
         try {
             inFlight.remove(entry);
+            if (failure == null) {
+                window.applied(nanoClock.getAsLong() - entry.passedNanos(), entry.alone());
+            }
             admittedBytes -= entry.bytes();
             admitWaiting(admitted);
             more = isEntryDue();

@@ -21,6 +21,6 @@ public interface EntryLog<R> {
      */
     CompletableFuture<List<R>> append(List<AppendItem> batches, @Nullable AppendTrace trace);
 
-    /** Makes the appended entries durable on this node. Blocks. */
+    /** Makes the appended entries durable on this node. Blocks. Several threads may call it, also during an append. */
     default void sync() {}
 }

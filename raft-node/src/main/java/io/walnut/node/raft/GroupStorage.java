@@ -18,6 +18,7 @@ import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.task.Environment;
+import io.walnut.node.task.SharedSync;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalOptions;
@@ -122,6 +123,7 @@ public final class GroupStorage implements StateStorage {
             log = (WalRaftLog) division.getRaftLog();
             onLogInstalled.accept(division);
             opened.bypassPageCacheWhile(log()::tryBypassPageCache);
+            opened.overlapWritesAfter(SharedSync.GAP);
         } catch (IOException | RuntimeException e) {
             opened.close();
             throw e;

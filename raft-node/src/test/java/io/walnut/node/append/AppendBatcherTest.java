@@ -8,6 +8,7 @@ import io.walnut.node.append.AppendRefusedException.Reason;
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.task.Environment;
+import io.walnut.node.task.SharedSync;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import java.nio.ByteBuffer;
@@ -307,6 +308,53 @@ class AppendBatcherTest {
                     .map(AppendItem::sequence)
                     .toList();
             assertThat(sequences).hasSize(each).isSorted();
+        }
+    }
+
+    @Test
+    void moreSmallEntriesAreInFlightIfEachTakesLong() {
+        batcher = batcher(new AppendBatcher.Bounds(8, 1000, 100_000));
+        int sequence = 0;
+        for (; sequence < 100; sequence++) {
+            append(sequence, 10);
+            now.addAndGet(SharedSync.GAP.toNanos() * 11 / 2);
+            log.apply(sequence);
+        }
+        for (int i = 0; i < 20; i++) {
+            append(sequence++, 10);
+        }
+        assertThat(log.entries).hasSize(100 + 5);
+
+        now.addAndGet(SharedSync.GAP.toNanos());
+        log.apply(100);
+        assertThat(log.entries).as("after one quick entry").hasSize(100 + 5);
+    }
+
+    @Test
+    void entriesReachTheLogWhileAllSyncsHang() throws Exception {
+        var disk = new CompletableFuture<Void>();
+        var hanging = new EntryLog<Long>() {
+            @Override
+            public CompletableFuture<List<Long>> append(List<AppendItem> batches, @Nullable AppendTrace trace) {
+                return CompletableFuture.completedFuture(
+                        List.of(batches.getFirst().sequence()));
+            }
+
+            @Override
+            public void sync() {
+                disk.join();
+            }
+        };
+        try (var threaded = new AppendBatcher<>(
+                hanging, new AppendBatcher.Bounds(8, 1000, 2000), new NodeMetrics(), Environment.system())) {
+            for (long sequence = 0; sequence < 5 * SharedSync.THREADS; sequence++) {
+                assertThat(threaded.append(
+                                        batch(sequence, 10), System.nanoTime() + TimeUnit.SECONDS.toNanos(20), () -> {})
+                                .get())
+                        .isEqualTo(sequence);
+            }
+        } finally {
+            disk.complete(null);
         }
     }
 }

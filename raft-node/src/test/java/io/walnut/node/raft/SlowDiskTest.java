@@ -10,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -114,6 +115,21 @@ class SlowDiskTest {
         await(slow + " follows", () -> cluster.state(slow).texts().contains("after"));
         assertThat(cluster.node(next).isReadyLeader()).isTrue();
         assertThat(cluster.failures()).isEmpty();
+        cluster.awaitEqual();
+    }
+
+    @Test
+    void theFollowersCommitWithoutTheLeadersDiskAndASnapshotWaitsForIt() throws Exception {
+        RaftGroupNode leader = cluster.node(cluster.awaitLeader());
+        await(
+                "a command that is applied before the leader has synced it",
+                () -> leader.writes()
+                        .stage(List.of(StandardCharsets.UTF_8.encode("not synced")), null)
+                        .thenApply(applied -> leader.status().durableIndex() < applied.index())
+                        .orTimeout(20, TimeUnit.SECONDS)
+                        .join());
+
+        assertThat(leader.takeSnapshot()).isLessThanOrEqualTo(leader.status().durableIndex());
         cluster.awaitEqual();
     }
 

@@ -41,6 +41,7 @@ public final class LeadershipPolicy {
             RaftStatus status, boolean diskBehind, VoterDisks disks, MemberReading own, List<MemberReading> members) {}
 
     private enum Method {
+        /** An election needs no lock, but a candidate loses it if others still get entries. So this is a transfer while the log grows. */
         ELECTION,
         TRANSFER
     }
@@ -76,6 +77,9 @@ public final class LeadershipPolicy {
     /** The number of followers that were asked to stand since a reason began to apply. */
     private int asked;
 
+    private long lastIndex = -1;
+    private boolean logGrows;
+
     public LeadershipPolicy(Handover handover) {
         this.handover = handover;
     }
@@ -105,6 +109,8 @@ public final class LeadershipPolicy {
     }
 
     void poll(long nowNanos, Situation now) {
+        logGrows = lastIndex >= 0 && now.status.lastIndex() > lastIndex;
+        lastIndex = now.status.lastIndex();
         if (now.status.role() == RaftStatus.Role.LEADER) {
             for (Reason reason : REASONS) {
                 List<String> successors = reason.successors.apply(now);
@@ -120,7 +126,7 @@ public final class LeadershipPolicy {
     }
 
     private void attempt(long nowNanos, RaftStatus status, Reason reason, List<String> successors) {
-        boolean started = switch (reason.method) {
+        boolean started = switch (logGrows ? Method.TRANSFER : reason.method) {
             case ELECTION -> {
                 // A follower that does not take over has a problem too, so the next attempt asks another one.
                 String next = successors.get(asked++ % successors.size());

@@ -9,12 +9,13 @@ import io.walnut.wal.WalException;
 import io.walnut.wal.WalStorageFullException;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.apache.ratis.server.raftlog.RaftLog;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,8 +36,8 @@ final class FlushIndex {
 
     /** Incremented before and after entries are removed or replaced, so it is odd during such a change. */
     final AtomicLong shrinks = new AtomicLong();
-    /** The thread that is in {@link #sync}, and notifies the division itself. */
-    private volatile @Nullable Thread syncing;
+    /** The threads that are in {@link #sync}, and notify the division themselves. */
+    private final Set<Thread> syncing = ConcurrentHashMap.newKeySet();
 
     private boolean shrinking; // guarded by this
     private volatile long index = RaftLog.INVALID_LOG_INDEX; // changed with this locked
@@ -67,7 +68,7 @@ final class FlushIndex {
 
     /** See {@link WalRaftLog#sync}. */
     void sync() {
-        syncing = Thread.currentThread();
+        syncing.add(Thread.currentThread());
         try {
             long end = wal.endLsn();
             if (wal.durableLsn() < end) {
@@ -77,7 +78,7 @@ final class FlushIndex {
             // A truncation or the close has synced everything, or the failure is reported to the listener.
             LOG.debug("a sync was not completed", e);
         } finally {
-            syncing = null;
+            syncing.remove(Thread.currentThread());
         }
     }
 
@@ -112,7 +113,7 @@ final class FlushIndex {
             completion = pending.takeUpTo(durable); // taken here, because later entries may wait under the same indexes
         }
         try {
-            if (!Thread.currentThread().equals(syncing)) {
+            if (!syncing.contains(Thread.currentThread())) {
                 commitEvent.run();
             }
         } finally {

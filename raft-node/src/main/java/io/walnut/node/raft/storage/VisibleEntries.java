@@ -12,6 +12,7 @@ import io.walnut.wal.WalTrimmedException;
 import io.walnut.wal.logs.command.ReducedEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -32,6 +33,7 @@ import org.slf4j.LoggerFactory;
  */
 final class VisibleEntries {
     private static final Logger LOG = LoggerFactory.getLogger(VisibleEntries.class);
+    private static final long READER_MEMORY_NANOS = Duration.ofSeconds(2).toNanos();
     private static final int RECENT_TAGS = 1 << 16;
     private static final int RECENT_ENTRIES = 1 << 16;
     private static final long RECENT_BYTES = 32L << 20;
@@ -55,10 +57,14 @@ final class VisibleEntries {
     private final RecentTags tags = new RecentTags(RECENT_TAGS, 0);
     private final RecentEntries recent = new RecentEntries(RECENT_ENTRIES, RECENT_BYTES, RECENT_APPLIED_BYTES, 0);
     final PageCacheBypass bypass;
+    private final LongSupplier nanoClock;
+    private volatile long readerSeenNanos;
     private volatile Bounds bounds = new Bounds(0, RaftLog.INVALID_LOG_INDEX, null);
 
     VisibleEntries(String name, Wal wal, Damage damage, LongSupplier nanoClock) {
         this.bypass = new PageCacheBypass(nanoClock);
+        this.nanoClock = nanoClock;
+        this.readerSeenNanos = nanoClock.getAsLong() - READER_MEMORY_NANOS;
         this.name = name;
         this.wal = wal;
         this.damage = damage;
@@ -176,7 +182,10 @@ final class VisibleEntries {
     /** See {@link WalRaftLog#copyIfBypassed}. */
     Optional<ByteBuffer> copyIfBypassed(long index, int position, int maxLength) {
         try (Entry entry = cachedForReader(index)) {
-            if (entry == null || !bypass.isActive() || position > entry.size()) {
+            if (entry != null) {
+                readerSeenNanos = nanoClock.getAsLong();
+            }
+            if (entry == null || (!bypass.isActive() && index < wal.durableLsn()) || position > entry.size()) {
                 return Optional.empty();
             }
             // A view would let slow readers hold any amount of pooled memory.
@@ -186,9 +195,13 @@ final class VisibleEntries {
         }
     }
 
-    /** See {@link RecentEntries#applied}. */
+    boolean hasReaders() {
+        return nanoClock.getAsLong() - readerSeenNanos < READER_MEMORY_NANOS;
+    }
+
+    /** See {@link RecentEntries#applied}. A leader can apply entries that the WAL cannot read yet, and those must stay. */
     void applied(long index) {
-        recent.applied(index);
+        recent.applied(Math.min(index, wal.durableLsn() - 1));
     }
 
     /** Returns the entry, or null if there is none. A purged entry is found for as long as the WAL has it. */

@@ -91,6 +91,9 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
     /** Held while the commit index moves. Taken after the write lock. */
     private final Object committing = new Object();
 
+    /** The thread in which a leader is moving the commit index. */
+    private volatile @Nullable Thread committingLeader;
+
     /** Passes a configuration entry to Ratis. Set when the log is opened. */
     private volatile Consumer<LogEntryProto> onConfiguration = _ -> {};
 
@@ -289,15 +292,22 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
 
     // ---- committing
 
-    /** Needs no write lock, because no leader truncates an entry that is about to be committed. */
+    /**
+     * Needs no write lock, because no leader truncates an entry that is about to be committed. A leader also commits entries that only its
+     * followers have synced; see ADR 52.
+     */
     @Override
     public boolean updateCommitIndex(long majorityIndex, long currentTerm, boolean isLeader) {
         synchronized (committing) {
             // Stops before a damaged entry, which could be neither applied nor, once committed, replaced by a snapshot.
             long readable = visible.damage.firstFrom(getLastCommittedIndex() + 1) - 1;
-            boolean moved = super.updateCommitIndex(Math.min(majorityIndex, readable), currentTerm, isLeader);
-            traces().reached(AppendTrace.Step.COMMIT, getLastCommittedIndex());
-            return moved;
+            committingLeader = isLeader ? Thread.currentThread() : null;
+            try {
+                return super.updateCommitIndex(Math.min(majorityIndex, readable), currentTerm, isLeader);
+            } finally {
+                committingLeader = null;
+                traces().reached(AppendTrace.Step.COMMIT, getLastCommittedIndex());
+            }
         }
     }
 
@@ -369,11 +379,16 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
     }
 
     /**
-     * Copies up to {@code maxLength} bytes of a recent entry from memory, if reading them from the WAL might have to go to the disk. Readers
+     * Copies up to {@code maxLength} bytes of a recent entry from memory, if reading them from the WAL might wait for the disk. Readers
      * must try this first, because the member stops bypassing the page cache when it learns that they have fallen behind.
      */
     public Optional<ByteBuffer> copyIfBypassed(long index, int position, int maxLength) {
         return visible.copyIfBypassed(index, position, maxLength);
+    }
+
+    /** Returns whether records near the end of the log have been read in the last seconds. */
+    public boolean hasReaders() {
+        return visible.hasReaders();
     }
 
     @Override
@@ -424,9 +439,13 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
         return visible.lastTermIndex();
     }
 
+    /**
+     * Returns the last durable entry, which is the leader's share in a majority. Ratis also uses it as the limit of {@link
+     * #updateCommitIndex}, after it has found that majority. For a leader, that limit is the end of the log instead.
+     */
     @Override
     public long getFlushIndex() {
-        return flushed.get();
+        return Thread.currentThread().equals(committingLeader) ? visible.last() : flushed.get();
     }
 
     // ---- removing entries

@@ -3,6 +3,7 @@ package io.walnut.node.raft.transport;
 import io.walnut.node.raft.transport.wire.Loop;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 
 /**
  * Notifies a follower of commits, so that its readers see new records. Every request with entries carries the commit index anyway. While such requests
@@ -12,15 +13,19 @@ final class CommitNotices {
     private static final long PROMPT_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
     private static final Duration MAX_DELAY = Duration.ofMillis(5);
 
+    private static final Duration MAX_DELAY_OF_READERS = Duration.ofMillis(1);
+
     private final Loop loop;
     private final Runnable heartbeat;
+    private final BooleanSupplier hasReaders;
     private long committed = -1;
     private long notified = -1;
     private long committedNanos = System.nanoTime();
     private boolean busy;
     private boolean waiting;
 
-    CommitNotices(Loop loop, Runnable heartbeat) {
+    CommitNotices(Loop loop, Runnable heartbeat, BooleanSupplier hasReaders) {
+        this.hasReaders = hasReaders;
         this.loop = loop;
         this.heartbeat = heartbeat;
     }
@@ -46,7 +51,7 @@ final class CommitNotices {
         } else if (!waiting) {
             waiting = true;
             long owed = committed;
-            loop.after(MAX_DELAY, () -> {
+            loop.after(hasReaders.getAsBoolean() ? MAX_DELAY_OF_READERS : MAX_DELAY, () -> {
                 waiting = false;
                 busy = notified >= owed;
                 committed(committed);

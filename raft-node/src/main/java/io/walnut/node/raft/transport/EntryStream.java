@@ -63,7 +63,7 @@ final class EntryStream {
         this.follower = appender.getFollower();
         this.loop = loop;
         this.disk = disk;
-        this.notices = new CommitNotices(loop, appender::triggerHeartbeat);
+        this.notices = new CommitNotices(loop, appender::triggerHeartbeat, appender.heartbeats::hasReaders);
     }
 
     /** The last entry that the follower has acknowledged to this leader, or null if there is none. Thread-safe. */
@@ -224,7 +224,7 @@ final class EntryStream {
 
     private void accepted(TermIndex last, AppendEntriesReplyProto reply) {
         // The answer to a request without entries does not wait for a sync. But what the follower has committed is
-        // durable.
+        // durable, once that includes an entry of this term.
         if ((reply.getIsHearbeat()
                         ? Math.max(reply.getFollowerCommit(), follower.getMatchIndex())
                         : reply.getMatchIndex())

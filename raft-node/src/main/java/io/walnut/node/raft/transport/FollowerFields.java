@@ -40,6 +40,9 @@ public record FollowerFields(
     /** Repeated: the machine and the zone. */
     private static final int PLACEMENT = 7427;
 
+    /** Present while the follower has readers that wait for commits. */
+    private static final int HAS_READERS = 7430;
+
     /** Returns an interceptor that adds the current fields to this member's answers. */
     public static PeerCall.Interceptor from(Supplier<FollowerFields> self) {
         return (call, next) -> call.lane() == Lane.DATA
@@ -126,7 +129,7 @@ public record FollowerFields(
                             PLACEMENT,
                             ByteString.copyFromUtf8(health.placement().zone()));
         }
-        return reply.toBuilder().setUnknownFields(fields.build()).build();
+        return reply.toBuilder().mergeUnknownFields(fields.build()).build();
     }
 
     /** The times are those of the leader's clock. */
@@ -154,6 +157,18 @@ public record FollowerFields(
         return names.size() < 2
                 ? Placement.UNKNOWN
                 : new Placement(names.get(0).toStringUtf8(), names.get(1).toStringUtf8());
+    }
+
+    static AppendEntriesReplyProto withReaders(AppendEntriesReplyProto reply) {
+        return reply.toBuilder()
+                .mergeUnknownFields(UnknownFieldSet.newBuilder()
+                        .mergeVarintField(HAS_READERS, 1)
+                        .build())
+                .build();
+    }
+
+    static boolean hasReaders(AppendEntriesReplyProto reply) {
+        return field(reply, HAS_READERS) != 0;
     }
 
     static int stateVersionOf(AppendEntriesReplyProto reply) {

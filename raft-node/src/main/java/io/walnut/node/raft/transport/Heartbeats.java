@@ -76,6 +76,12 @@ final class Heartbeats {
         return latest == null ? null : FollowerFields.of(latest.reply, latest.askedMs, latest.answeredMs);
     }
 
+    /** Whether the follower's last answer said that it has readers. Thread-safe. */
+    boolean hasReaders() {
+        LastReply latest = last;
+        return latest != null && FollowerFields.hasReaders(latest.reply);
+    }
+
     /** The follower's clock in its last answer, or null. Thread-safe. */
     ClusterClock.@Nullable Report clock() {
         LastReply latest = last;

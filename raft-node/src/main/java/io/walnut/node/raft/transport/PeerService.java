@@ -25,7 +25,6 @@ import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.FollowerFastPath;
-import org.apache.ratis.server.impl.LeaderSeam;
 import org.apache.ratis.server.impl.MemberSeam;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.util.JavaUtils;
@@ -35,13 +34,15 @@ import org.apache.ratis.util.ProtoUtils;
 final class PeerService implements PeerCall.Handler {
     private final RaftServer server;
     private final Loop storing;
+    private final FollowerSyncs syncs;
     private final ReadConfirmations reads;
     private final Roster roster;
 
-    PeerService(RaftServer server, Loop storing, ReadConfirmations reads, Roster roster) {
+    PeerService(RaftServer server, Loop storing, FollowerSyncs syncs, ReadConfirmations reads, Roster roster) {
         this.roster = roster;
         this.server = server;
         this.storing = storing;
+        this.syncs = syncs;
         this.reads = reads;
     }
 
@@ -89,15 +90,13 @@ final class PeerService implements PeerCall.Handler {
     private CompletableFuture<AppendEntriesReplyProto> append(AppendEntriesRequestProto request, List<Entry> entries)
             throws IOException {
         RaftServer.Division division = division(request.getServerRequest());
-        if (entries.isEmpty()) {
-            return server.appendEntriesAsync(forRatis(request, entries));
-        }
         WalRaftLog log = (WalRaftLog) division.getRaftLog();
+        if (entries.isEmpty()) {
+            return server.appendEntriesAsync(forRatis(request, entries))
+                    .thenApply(reply -> log.hasReaders() ? FollowerFields.withReaders(reply) : reply);
+        }
         // Runs after the other requests that have arrived, so that one sync serves them all.
-        storing.execute(() -> {
-            log.sync();
-            LeaderSeam.synced(division); // this member may have been elected meanwhile
-        });
+        storing.execute(() -> syncs.request(division));
         LeaderRequest running = LeaderRequest.of(request);
         FollowerFastPath fastPath = isPlain(request, entries)
                 ? FollowerFastPath.begin(division, request, entries.getLast().index())

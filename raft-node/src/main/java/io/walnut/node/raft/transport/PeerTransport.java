@@ -58,6 +58,8 @@ final class PeerTransport implements RaftServerRpc {
     final SendingLoops sending;
     /** Reads a follower's entries, syncs them and answers. */
     private final Loop storing;
+
+    private final FollowerSyncs syncs = new FollowerSyncs();
     /** Sends {@link PeerRequests}. */
     private final Loop asking = new Loop("peer-ask");
 
@@ -93,7 +95,7 @@ final class PeerTransport implements RaftServerRpc {
 
     @Override
     public void start() throws IOException {
-        PeerCall.Handler handler = new PeerService(server, storing, reads, setup.roster());
+        PeerCall.Handler handler = new PeerService(server, storing, syncs, reads, setup.roster());
         for (PeerCall.Interceptor interceptor : setup.interceptors().reversed()) {
             PeerCall.Handler next = handler;
             handler = call -> interceptor.intercept(call, next);
@@ -246,6 +248,7 @@ final class PeerTransport implements RaftServerRpc {
         control.close(); // first, because it hands sockets to the storing loop
         sending.close();
         storing.close();
+        syncs.close();
         asking.close();
     }
 }

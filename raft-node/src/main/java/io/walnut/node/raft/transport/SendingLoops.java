@@ -10,12 +10,13 @@ import org.apache.ratis.protocol.RaftPeerId;
 /** The threads in which a leader sends entries, reads the answers, commits and applies. A follower keeps its thread. Thread-safe. */
 final class SendingLoops implements AutoCloseable {
     /**
-     * Sending an entry to two followers takes about as long as building and writing it. With more followers, this thread would limit the
-     * leader. With fewer, each append in a cluster of three would wake another thread.
+     * Sending an entry to two followers takes twice as long as any other step of a leader, so each has its own thread if there are processors
+     * for that. Otherwise, waking a further thread would only delay each append.
      */
-    private static final int FOLLOWERS_PER_LOOP = 2;
+    private static final int FOLLOWERS_PER_LOOP = Runtime.getRuntime().availableProcessors() > 4 ? 1 : 2;
+
     /** Enough for the followers of the largest cluster. */
-    private static final int MAX_LOOPS = 7;
+    private static final int MAX_LOOPS = 14 / FOLLOWERS_PER_LOOP;
 
     private final List<Loop> loops = new ArrayList<>(List.of(newLoop()));
     private final Map<RaftPeerId, Loop> assigned = new HashMap<>();

@@ -11,7 +11,6 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
-import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
 
 /** What our transport needs of a leader beyond Ratis's public interfaces. Ratis still decides what is committed. */
@@ -65,7 +64,7 @@ public final class LeaderSeam {
     public static void synced(RaftServer.Division division) {
         RaftServerImpl server = (RaftServerImpl) division;
         server.getRole().getLeaderState().ifPresent(leader -> {
-            if (!commitHere(server, leader, Long.MAX_VALUE)) {
+            if (!commitHere(server, leader, server.getRaftLog().getFlushIndex())) {
                 leader.submitUpdateCommitEvent();
             }
         });
@@ -77,9 +76,7 @@ public final class LeaderSeam {
         if (applier == null || !isSteady(server, leader)) {
             return false;
         }
-        RaftLog log = server.getRaftLog();
-        return Math.min(stored, log.getFlushIndex()) <= log.getLastCommittedIndex()
-                || applier.afterCommit(() -> updateCommit(leader));
+        return stored <= server.getRaftLog().getLastCommittedIndex() || applier.afterCommit(() -> updateCommit(leader));
     }
 
     private static boolean isSteady(RaftServerImpl server, LeaderStateImpl leader) {

@@ -34,6 +34,7 @@ class LeadershipPolicyTest {
     private long now;
     private RaftStatus.Role role = RaftStatus.Role.LEADER;
     private boolean diskBehind;
+    private long lastIndex = 11;
     private VoterDisks disks = new VoterDisks(3, List.of(), List.of("n2", "n3"));
     private long leaderSyncMicros = FAST_MICROS;
     private long followerSyncMicros = FAST_MICROS;
@@ -71,6 +72,15 @@ class LeadershipPolicyTest {
         pollFor(Duration.ofSeconds(2));
 
         assertThat(attempts).containsExactly("transfer to [n2]", "transfer to [n2]");
+    }
+
+    @Test
+    void aLeaderWhoseLogStillGrowsTransfersBeforeItAsks() {
+        pollFor(ONE_POLL);
+        diskBehind = true;
+        lastIndex++;
+        pollFor(Duration.ofMillis(1_500));
+        assertThat(attempts).containsExactly("transfer to [n3, n2]", "ask n3 at 11");
     }
 
     @Test
@@ -146,7 +156,7 @@ class LeadershipPolicyTest {
                 1,
                 "n1",
                 0,
-                11,
+                lastIndex,
                 9,
                 9,
                 9,

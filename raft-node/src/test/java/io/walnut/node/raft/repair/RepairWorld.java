@@ -60,6 +60,7 @@ public final class RepairWorld implements World {
         WRECK(1),
         CRASH(1),
         POWER_CUT(1),
+        STALL(2),
         RESTART(4),
         CUT_OFF(2),
         RECONNECT(2);
@@ -133,6 +134,11 @@ public final class RepairWorld implements World {
             case WRECK -> wreck(member, random);
             case CRASH -> ifUp(member, " crashes.", member::crash);
             case POWER_CUT -> member.changesUntilPowerCut = random.nextInt(1, 30);
+            case STALL ->
+                raft.leader().ifPresent(leader -> {
+                    scheduler.say("The disk of " + leader + " stalls.");
+                    leader.stalled = true;
+                });
             case RESTART ->
                 restart(
                         raft.members.stream()
@@ -252,6 +258,9 @@ public final class RepairWorld implements World {
 
     /** Lets time pass, and then each member does what is due. */
     private void runAfter(Duration time) throws IOException {
+        for (SimulatedMember member : raft.members) {
+            raft.endStall(member);
+        }
         scheduler.jump(time);
         raft.timeOut();
         List<SimulatedMember> members = new ArrayList<>(raft.members);
@@ -306,6 +315,9 @@ public final class RepairWorld implements World {
             return;
         }
         member.state.state().batches().eachBatch(0, member.applied() + 1, (log, batch) -> {
+            if (!member.hasSynced(batch.lsn())) {
+                return; // reading it would end a stall
+            }
             try {
                 StoredFrame.StoredEntry entry = stored(member, batch.lsn());
                 long snapshot = member.snapshot().getIndex();
@@ -417,7 +429,10 @@ public final class RepairWorld implements World {
     boolean repairAll() throws IOException {
         scheduler.say("All faults end.");
         reconnect();
-        raft.members.forEach(member -> member.changesUntilPowerCut = 0);
+        for (SimulatedMember member : raft.members) {
+            member.changesUntilPowerCut = 0;
+            raft.endStall(member);
+        }
         if (!heal()) {
             return false;
         }

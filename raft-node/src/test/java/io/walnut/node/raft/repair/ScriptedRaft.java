@@ -4,6 +4,7 @@ import com.google.common.collect.Comparators;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.VotingRule.Effect;
+import io.walnut.node.simulation.BrokenRule;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
@@ -113,7 +114,19 @@ final class ScriptedRaft {
                     .setIndex(previous.getIndex() + 1)
                     .build();
             history.propose(entry, previous, command);
-            store(leader, TermIndex.valueOf(entry), () -> leader.write(List.of(entry)));
+            if (leader.stalled) {
+                leader.run(() -> leader.stage(List.of(entry)));
+            } else {
+                store(leader, TermIndex.valueOf(entry), () -> leader.write(List.of(entry)));
+            }
+        }
+    }
+
+    void endStall(SimulatedMember member) throws IOException {
+        if (member.stalled) {
+            scheduler.say("The disk of " + member + " answers again.");
+            member.stalled = false;
+            store(member, member.lastEntry(), member.log::sync);
         }
     }
 
@@ -195,17 +208,33 @@ final class ScriptedRaft {
             follower.log.updateCommitIndex(
                     Math.min(last.getIndex(), leader.log.getLastCommittedIndex()), leader.term(), false);
             if (last.getTerm() == leader.term()) {
-                commit(leader, last.getIndex());
+                commit(leader, follower, last.getIndex());
             }
             follower.run(follower::apply);
             leader.run(leader::apply);
         }
     }
 
-    private void commit(SimulatedMember leader, long index) {
+    /** Finds the majority as Ratis does: from the answers of the followers, and from the flush index of the leader. */
+    private void commit(SimulatedMember leader, SimulatedMember follower, long matchIndex) {
+        TermIndex third = members.stream()
+                .filter(member -> !member.equals(leader) && !member.equals(follower))
+                .map(member -> acknowledged.getOrDefault(member, TermIndex.INITIAL_VALUE))
+                .findFirst()
+                .orElseThrow();
+        long thirdIndex = third.getTerm() == leader.term() ? third.getIndex() : -1;
+        long index = Math.min(matchIndex, Math.max(thirdIndex, leader.log.getFlushIndex()));
         var _ = leader.log.getEntries(leader.log.getLastCommittedIndex() + 1, index + 1); // as Ratis does
         if (leader.log.updateCommitIndex(index, leader.term(), true)) {
-            history.commit(leader.entry(leader.log.getLastCommittedIndex()));
+            long committed = leader.log.getLastCommittedIndex();
+            BrokenRule.check(
+                    committed <= matchIndex && (committed <= thirdIndex || leader.hasSynced(committed)),
+                    "a majority has synced a committed entry",
+                    () -> leader + " commits entry " + committed + ", which only " + follower + " has synced");
+            history.commit(leader.entry(committed));
+            if (!leader.hasSynced(committed)) {
+                scheduler.say(leader + " commits entry " + committed + " without its own disk.");
+            }
         }
     }
 

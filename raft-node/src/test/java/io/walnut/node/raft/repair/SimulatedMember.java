@@ -82,6 +82,10 @@ final class SimulatedMember implements Consensus {
     private final long heapBatches;
 
     boolean cutOff;
+
+    /** Whether its disk leaves the entries that it proposes in memory, until something else needs a sync. */
+    boolean stalled;
+
     long freeBytes = Long.MAX_VALUE;
     Duration eraseWithin = Duration.ZERO;
     /** If positive, the power fails at this change of the WAL's files, counted from now. */
@@ -231,6 +235,7 @@ final class SimulatedMember implements Consensus {
         disk = null;
         opened = null;
         leader = "";
+        stalled = false;
         changesUntilPowerCut = 0;
         breakConnections();
     }
@@ -346,17 +351,27 @@ final class SimulatedMember implements Consensus {
                 : index == snapshot().getIndex() ? snapshot() : log.getTermIndex(index);
     }
 
-    void write(List<LogEntryProto> entries) {
-        TermIndex before = lastEntry();
+    List<CompletableFuture<Long>> stage(List<LogEntryProto> entries) {
         var request = LeaderRequest.of(
                 AppendEntriesRequestProto.newBuilder().setLeaderTerm(term()).build());
-        List<CompletableFuture<Long>> written = request.run(() -> log.append(entries));
+        return request.run(() -> log.append(entries));
+    }
+
+    /** Whether the entry is on the disk, whatever the member reports. */
+    boolean hasSynced(long index) {
+        return index < log.wal().durableLsn();
+    }
+
+    void write(List<LogEntryProto> entries) {
+        TermIndex before = lastEntry();
+        long firstUnsynced = log.wal().durableLsn();
+        List<CompletableFuture<Long>> written = stage(entries);
         log.sync();
         if (!disk.hasCrashed()) {
             written.forEach(CompletableFuture::join);
         }
         if (!lastEntry().equals(before)) {
-            lastWriteFrom = entries.getFirst().getIndex();
+            lastWriteFrom = Math.min(firstUnsynced, entries.getFirst().getIndex());
         }
     }
 
@@ -465,10 +480,11 @@ final class SimulatedMember implements Consensus {
     @Override
     public CompletableFuture<ByteString> call(String member, String name, ByteString request) {
         SimulatedMember other = raft.member(member);
-        if (!reaches(other)) {
-            return CompletableFuture.failedFuture(new ConnectException());
-        }
         try {
+            raft.endStall(other);
+            if (!reaches(other)) {
+                return CompletableFuture.failedFuture(new ConnectException());
+            }
             return CompletableFuture.completedFuture(
                     name.equals(IndexRepair.NAME)
                             ? IndexRepair.answer(other.store, request)

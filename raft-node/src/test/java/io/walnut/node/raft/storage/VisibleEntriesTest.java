@@ -103,6 +103,7 @@ class VisibleEntriesTest {
                 try (Entry entry = Entry.of(entry(index, 10))) {
                     visible.append(entry, new Batch(), false);
                 }
+                wal.awaitDurable(index);
                 visible.applied(index);
             }
             ByteBuffer bytes = ByteBuffer.wrap(entry(1, 10).toByteArray());

@@ -510,10 +510,28 @@ public class WalRaftLogTest {
     // ---- commit
 
     @Test
-    void theCommitIndexNeverPassesTheFlushIndex() throws Exception {
+    void theCommitIndexOfAFollowerNeverPassesTheFlushIndex() throws Exception {
         log.append(entries(TERM, 0, 3)).getFirst().get(10, TimeUnit.SECONDS);
         assertThat(log.updateCommitIndex(99, TERM, false)).isTrue();
         assertThat(log.getLastCommittedIndex()).isEqualTo(2);
+    }
+
+    @Test
+    void aLeaderCommitsAndServesWhatOnlyItsFollowersHaveSynced() throws Exception {
+        append(entry(TERM, 0)).get(10, TimeUnit.SECONDS);
+        disk.hold();
+        int last = 2 * RecentEntries.MAX_APPLIED_ENTRIES;
+        for (int index = 1; index <= last; index++) {
+            append(entry(TERM, index));
+            assertThat(log.updateCommitIndex(index, TERM, true)).isTrue();
+            log.applied(index);
+        }
+
+        assertThat(log.getFlushIndex()).as("the leader's share in a majority").isZero();
+        assertThat(log.acknowledgedEntries().committed()).as("the watermark").isEqualTo(TermIndex.valueOf(TERM, 0));
+        assertThat(log.copyIfBypassed(1, 0, Integer.MAX_VALUE))
+                .contains(entry(TERM, 1).toByteString().asReadOnlyByteBuffer());
+        assertThat(log.updateCommitIndex(last + 9, TERM, true)).isFalse();
     }
 
     @Test
