@@ -7,6 +7,7 @@ import io.walnut.chaos.fault.disk.FileFault;
 import io.walnut.chaos.fault.disk.FrozenDiskFault;
 import io.walnut.chaos.fault.disk.LyingDiskFault;
 import io.walnut.chaos.fault.disk.RewriteFault;
+import io.walnut.chaos.fault.disk.StallAndPowerCutFault;
 import io.walnut.chaos.fault.disk.SystemCallFault;
 import io.walnut.chaos.fault.disk.TornWriteFault;
 import io.walnut.chaos.fault.store.ArchiveFault;
@@ -48,7 +49,8 @@ public final class Faults {
                         ClockFault.all(),
                         MembershipFault.all(),
                         UpgradeFault.all(),
-                        ArchiveFault.all())
+                        ArchiveFault.all(),
+                        StallAndPowerCutFault.all())
                 .flatMap(List::stream)
                 .toList();
     }

@@ -214,6 +214,13 @@ final class PlantedBugs {
                 bug("acknowledge-before-sync", POWER_CUT_ALL, POWER_CUT, LOST, DIVERGENT, BugTrial.ENTRIES_LOST),
                 bug("unsafe-flush", POWER_CUT_ALL, POWER_CUT, LOST, DIVERGENT),
                 bug(
+                        "leader-counted-before-its-sync",
+                        POWER_CUT_ALL,
+                        POWER_CUT.with(15, 45, "stall-majority-cut-all"),
+                        LOST,
+                        DIVERGENT,
+                        BugTrial.ENTRIES_LOST),
+                bug(
                         "snapshot-published-before-sync",
                         POWER_CUT_ALL,
                         POWER_CUT.with(15, 60, "power-cut").in(SNAPSHOTS),

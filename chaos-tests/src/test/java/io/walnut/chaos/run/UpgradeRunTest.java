@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,11 +26,20 @@ class UpgradeRunTest {
     @ParameterizedTest
     @ValueSource(strings = {"append-read", "service", "kafka"})
     void nothingIsLostWhileTwoVersionsRunTogether(String workload, @TempDir Path directory) throws Exception {
+        run(workload, List.of("upgrade", "kill-leader", "pause-leader"), directory);
+    }
+
+    @Test
+    void nothingIsLostWhileTheDisksOfTwoVersionsStall(@TempDir Path directory) throws Exception {
+        run("append-read", List.of("upgrade", "kill-leader", "slow-disk-leader", "slow-disk-one"), directory);
+    }
+
+    private static void run(String workload, List<String> faultNames, Path directory) throws Exception {
         LocalCluster local = LocalCluster.create(
                 directory.resolve("cluster"),
                 LocalCluster.Settings.ofNodes(3).kafka().with("snapshot.every", "5s"));
         try (UpgradeCluster cluster = new UpgradeCluster(local, OldVersion.home())) {
-            var faults = Faults.named(List.of("upgrade", "kill-leader", "pause-leader"));
+            var faults = Faults.named(faultNames);
             CheckedRun.on(cluster, directory, SEED, SECONDS, faults, Duration.ofSeconds(10), workload);
             assertThat(cluster.old()).as("nodes that were not upgraded").isEmpty();
         }

@@ -81,6 +81,11 @@ public final class SystemCallFault extends NamedFault {
                 "slow-disk-leader", FaultClass.SLOW_DISK, NodeSelection.LEADER, DISK, injection, true);
     }
 
+    /** Returns a fault whose {@link #begin(Cluster, Node)} holds up every write and sync of a node. */
+    static SystemCallFault stall() {
+        return new SystemCallFault("stall", FaultClass.HUNG_DISK, NodeSelection.ONE, DISK, HUNG, true);
+    }
+
     public static List<Fault> all() {
         return List.of(
                 // Only the first call of each thread fails, so that the next one succeeds.
@@ -123,7 +128,7 @@ public final class SystemCallFault extends NamedFault {
         return hit;
     }
 
-    private boolean begin(Cluster cluster, Node node) throws IOException, InterruptedException {
+    boolean begin(Cluster cluster, Node node) throws IOException, InterruptedException {
         OptionalLong pid = cluster.ability(Processes.class).orElseThrow().pid(node);
         if (pid.isEmpty()) {
             return false;
