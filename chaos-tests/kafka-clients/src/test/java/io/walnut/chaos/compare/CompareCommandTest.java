@@ -26,6 +26,9 @@ class CompareCommandTest {
                         "--kills=1",
                         "--rates=1000",
                         "--half-load=1000",
+                        "--sync-delay=0.2",
+                        "--round-trip=0.2",
+                        "--stall=20",
                         "--jvm-option=-XX:TieredStopAtLevel=1",
                         "--out=" + out)
                 .redirectErrorStream(true)

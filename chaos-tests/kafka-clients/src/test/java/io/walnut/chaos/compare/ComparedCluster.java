@@ -39,6 +39,8 @@ final class ComparedCluster implements AutoCloseable {
     private final Path directory;
     private final NodeCommands commands;
     private final Admin admin;
+    private final SlowLinks links;
+    final SlowDisks disks;
     private final Map<Integer, Process> running = new ConcurrentSkipListMap<>();
     private final Thread onInterrupt = new Thread(this::remove);
     private boolean removed;
@@ -48,9 +50,14 @@ final class ComparedCluster implements AutoCloseable {
         this.system = system;
         this.options = options;
         directory = Files.createTempDirectory(options.out.toAbsolutePath(), "data-");
+        links = new SlowLinks(options.roundTrip());
+        disks = new SlowDisks(directory);
         commands = system.isWalnut()
-                ? NodeCommands.walnut(directory, ComparisonOptions.distribution(), options.jvmOptions)
-                : NodeCommands.kafka(directory, system == Contender.KAFKA_SYNC, options.jvmOptions);
+                ? NodeCommands.walnut(directory, ComparisonOptions.distribution(), links, options.jvmOptions)
+                : NodeCommands.kafka(directory, system == Contender.KAFKA_SYNC, links, options.jvmOptions);
+        if (options.syncDelay().isPositive() || options.stall().isPositive()) {
+            disks.install(commands.nodes(), options.syncDelay(), options.stall());
+        }
         admin = Admin.create(Map.of(
                 "bootstrap.servers",
                 commands.kafkaEndpoints(),
@@ -113,7 +120,7 @@ final class ComparedCluster implements AutoCloseable {
 
     ClientDriver driver(String topic, ComparisonRow row, SampleValues values) throws IOException {
         return system == Contender.WALNUT_NATIVE
-                ? new NativeDriver(commands.nativeEndpoints(), topic, row.partitions(), values)
+                ? new NativeDriver(commands.nativeEndpoints(), topic, row, values)
                 : new KafkaToolDriver(commands.kafkaEndpoints(), topic, row, values, directory);
     }
 
@@ -127,6 +134,7 @@ final class ComparedCluster implements AutoCloseable {
     void deleteTopic(String topic) throws Exception {
         admin.deleteTopics(List.of(topic)).all().get();
         if (system.isWalnut()) {
+            purge(topic);
             takeSnapshots();
         }
         for (int id : running.keySet()) {
@@ -135,6 +143,12 @@ final class ComparedCluster implements AutoCloseable {
                     return !files.iterator().hasNext();
                 }
             });
+        }
+    }
+
+    private void purge(String topic) {
+        try (Walnut walnut = Walnut.connect(commands.nativeEndpoints())) {
+            walnut.listDeleted(topic).forEach(walnut::purge);
         }
     }
 
@@ -249,6 +263,7 @@ final class ComparedCluster implements AutoCloseable {
         }
         running.keySet().forEach(this::kill);
         try {
+            links.close();
             MoreFiles.deleteRecursively(directory, RecursiveDeleteOption.ALLOW_INSECURE);
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -43,7 +43,7 @@ final class ComparisonOptions {
             names = "--rates",
             split = ",",
             paramLabel = "RATE",
-            description = "Records per second of the row fixed-rate.")
+            description = "Records per second of the rows fixed-rate, follower-stall and leader-stall.")
     List<Integer> rates = List.of(2_000, 15_000, 30_000, 60_000);
 
     @Option(
@@ -51,6 +51,22 @@ final class ComparisonOptions {
             paramLabel = "RATE",
             description = "Records per second of the background load in the row half-load.")
     int halfLoad = 50_000;
+
+    @Option(names = "--sync-delay", paramLabel = "MS", description = "Milliseconds that are added to each sync.")
+    double syncDelayMs;
+
+    @Option(
+            names = "--round-trip",
+            paramLabel = "MS",
+            description = "Milliseconds that are added to a round trip between nodes.")
+    double roundTripMs;
+
+    @Option(
+            names = "--stall",
+            paramLabel = "MS",
+            description =
+                    "How long a disk stalls in every two seconds of the rows follower-stall and leader-stall. They run only with this option.")
+    double stallMs;
 
     @Option(
             names = "--jvm-option",
@@ -72,6 +88,15 @@ final class ComparisonOptions {
         if (!(seconds >= 0.1 && seconds <= 60)) {
             throw new IllegalArgumentException("--seconds is " + seconds + "; expected 0.1 to 60");
         }
+        requireMillis("--sync-delay", syncDelayMs);
+        requireMillis("--round-trip", roundTripMs);
+        requireMillis("--stall", stallMs);
+        if (stallMs == 0
+                && !rows.equals(List.of(ComparisonRow.values()))
+                && rows.stream().anyMatch(ComparisonRow::stalls)) {
+            throw new IllegalArgumentException(
+                    "the rows follower-stall and leader-stall need --stall, such as --stall 200");
+        }
         if (!(warmUp >= 0 && firstWarmUp >= 0)) {
             throw new IllegalArgumentException("--warm-up and --first-warm-up must be at least 0");
         }
@@ -83,12 +108,34 @@ final class ComparisonOptions {
         }
     }
 
+    private static void requireMillis(String name, double value) {
+        if (!(value >= 0 && value <= 1_000)) {
+            throw new IllegalArgumentException(name + " is " + value + "; expected 0 to 1000 milliseconds");
+        }
+    }
+
+    Duration syncDelay() {
+        return Duration.ofNanos((long) (syncDelayMs * 1e6));
+    }
+
+    Duration roundTrip() {
+        return Duration.ofNanos((long) (roundTripMs * 1e6));
+    }
+
+    Duration stall() {
+        return Duration.ofNanos((long) (stallMs * 1e6));
+    }
+
     List<ComparisonRow> selectedRows() {
-        return rows.stream().distinct().sorted().toList();
+        return rows.stream()
+                .filter(row -> stallMs > 0 || !row.stalls())
+                .distinct()
+                .sorted()
+                .toList();
     }
 
     List<Integer> ratesOf(ComparisonRow row) {
-        return row == ComparisonRow.FIXED_RATE ? rates : List.of(row == ComparisonRow.HALF_LOAD ? halfLoad : 0);
+        return row.hasFixedRates() ? rates : List.of(row == ComparisonRow.HALF_LOAD ? halfLoad : 0);
     }
 
     /** Returns the time after which a row counts as hung. */
@@ -102,6 +149,9 @@ final class ComparisonOptions {
                 + " s of warm-up"
                 + (firstWarmUp > warmUp ? " (" + Spread.text(firstWarmUp) + " s at first)" : "")
                 + (Files.exists(distribution().resolve("lib/walnut.aot")) ? "; Walnut has an AOT cache" : "")
+                + (syncDelayMs > 0 ? "; syncs delayed by " + Spread.text(syncDelayMs) + " ms" : "")
+                + (roundTripMs > 0 ? "; round trips delayed by " + Spread.text(roundTripMs) + " ms" : "")
+                + (stallMs > 0 ? "; stalls of " + Spread.text(stallMs) + " ms" : "")
                 + (jvmOptions.isEmpty() ? "" : "; nodes with " + String.join(" ", jvmOptions));
     }
 

@@ -61,7 +61,7 @@ final class ComparisonReport {
         header(text, systems.stream().map(Contender::toString).toList());
         rows.forEach((title, row) -> {
             ComparisonRow kind = row.getFirst().row();
-            if (kind == ComparisonRow.FIXED_RATE) {
+            if (kind.hasFixedRates()) {
                 line(text, title.replace("p99", "p50") + ", " + kind.unit(), cells(row, RoundResult::medianMillis));
             }
             line(text, title + ", " + kind.unit(), cells(row, RoundResult::value));

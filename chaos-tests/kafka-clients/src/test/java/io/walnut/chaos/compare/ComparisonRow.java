@@ -16,11 +16,14 @@ enum ComparisonRow {
     LZ4("1 KiB, saturated, lz4", "records/s"),
     HALF_LOAD("p99 of single appends beside", "ms"),
     FIXED_RATE("p99 from the due time at", "ms"),
+    FOLLOWER_STALL("a follower's disk stalls, p99 at", "ms"),
+    LEADER_STALL("the leader's disk stalls, p99 at", "ms"),
     END_TO_END("producer to consumer, mean", "ms"),
     READ("read back", "MB/s"),
     QUEUE("queue with 4 consumers, 1 KiB", "records/s"),
     TRANSACTIONS("transactions of 10 records", "commits/s"),
     PARTITIONS("1 KiB, saturated, 1,000 partitions", "records/s"),
+    SMALL_BATCHES("batches of one record of 100 B, 1,000 partitions", "batches/s"),
     FAILOVER("kill -9 of the leader to the next acknowledgement", "s");
 
     private final String title;
@@ -40,12 +43,20 @@ enum ComparisonRow {
         return unit;
     }
 
+    boolean stalls() {
+        return this == FOLLOWER_STALL || this == LEADER_STALL;
+    }
+
+    boolean hasFixedRates() {
+        return this == FIXED_RATE || stalls();
+    }
+
     int partitions() {
-        return this == PARTITIONS ? 1000 : 1;
+        return this == PARTITIONS || this == SMALL_BATCHES ? 1000 : 1;
     }
 
     int recordBytes() {
-        return this == SATURATED_100 ? 100 : 1024;
+        return this == SATURATED_100 || this == SMALL_BATCHES ? 100 : 1024;
     }
 
     /** Returns whether the row measures a continuous load, for which warm-up and processor time matter. */

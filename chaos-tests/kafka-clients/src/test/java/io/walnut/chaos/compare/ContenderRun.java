@@ -1,6 +1,7 @@
 package io.walnut.chaos.compare;
 
 import io.walnut.chaos.compare.RowLoads.RoundLoad;
+import java.io.Closeable;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -39,7 +40,7 @@ final class ContenderRun {
                 default -> new TopicRounds(row, topic, load).measure(rate);
             };
         }
-        if (row != options.selectedRows().getLast() || row == ComparisonRow.FIXED_RATE) {
+        if (row != options.selectedRows().getLast() || row.hasFixedRates()) {
             cluster.deleteTopic(topic);
         }
         return result;
@@ -98,8 +99,11 @@ final class ContenderRun {
             System.err.println(
                     system + " " + row + ": measuring; process ids of client, leader and followers: " + pids);
             List<ProcessorTime> times = new ArrayList<>();
-            for (int i = 0; i < options.repetitions; i++) {
-                times.add(round(options.seconds, pids));
+            int stalled = row == ComparisonRow.LEADER_STALL ? leader : leader % NodeCommands.NODES + 1;
+            try (Closeable _ = row.stalls() ? cluster.disks.stall(stalled) : () -> {}) {
+                for (int i = 0; i < options.repetitions; i++) {
+                    times.add(round(options.seconds, pids));
+                }
             }
             boolean stable = cluster.leader(topic) == leader && cluster.inSync(topic);
             return new RowMeasurement(
@@ -130,7 +134,7 @@ final class ContenderRun {
             if (first) {
                 return Math.max(options.firstWarmUp, options.warmUp);
             }
-            return row == ComparisonRow.FIXED_RATE ? options.warmUp / options.rates.size() : options.warmUp;
+            return row.hasFixedRates() ? options.warmUp / options.rates.size() : options.warmUp;
         }
 
         private ProcessorTime round(double seconds, List<Long> pids) throws Exception {

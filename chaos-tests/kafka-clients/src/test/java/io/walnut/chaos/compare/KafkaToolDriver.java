@@ -202,7 +202,7 @@ final class KafkaToolDriver implements ClientDriver {
         settings.put("acks", "all");
         settings.put("enable.idempotence", true);
         settings.put("linger.ms", linger.toMillis());
-        settings.put("batch.size", largeBatches ? 512 << 10 : 16 << 10);
+        settings.put("batch.size", row == ComparisonRow.SMALL_BATCHES ? 1 : largeBatches ? 512 << 10 : 16 << 10);
         settings.put("send.buffer.bytes", -1);
         settings.put("compression.type", row == ComparisonRow.LZ4 ? "lz4" : "none");
         return settings;

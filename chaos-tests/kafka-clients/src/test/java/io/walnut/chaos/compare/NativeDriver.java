@@ -32,15 +32,17 @@ final class NativeDriver implements ClientDriver {
     private final String topic;
     private final String log;
     private final int partitions;
+    private final int batchRecords;
     private final SampleValues values;
     private final Closer clients = Closer.create();
     private final Walnut shared;
 
-    NativeDriver(String endpoints, String topic, int partitions, SampleValues values) {
+    NativeDriver(String endpoints, String topic, ComparisonRow row, SampleValues values) {
         this.endpoints = endpoints;
         this.topic = topic;
         this.log = topic + "/0";
-        this.partitions = partitions;
+        this.partitions = row.partitions();
+        this.batchRecords = row == ComparisonRow.SMALL_BATCHES ? 1 : RECORDS_PER_PARTITION;
         this.values = values;
         this.shared = connect();
     }
@@ -62,14 +64,13 @@ final class NativeDriver implements ClientDriver {
     }
 
     private void appendToAllPartitions(long records) {
+        int callRecords = Math.min(RECORDS_PER_CALL, partitions * batchRecords);
         var inFlight = new ArrayDeque<CompletableFuture<?>>();
-        for (long first = 0; first < records; first += RECORDS_PER_CALL) {
+        for (long first = 0; first < records; first += callRecords) {
             List<LogAppend> batches = new ArrayList<>();
-            for (long i = first; i < Math.min(records, first + RECORDS_PER_CALL); i += RECORDS_PER_PARTITION) {
-                batches.add(batch(
-                        topic + "/" + (i / RECORDS_PER_PARTITION % partitions),
-                        i,
-                        Math.min(records, i + RECORDS_PER_PARTITION)));
+            for (long i = first; i < Math.min(records, first + callRecords); i += batchRecords) {
+                batches.add(
+                        batch(topic + "/" + (i / batchRecords % partitions), i, Math.min(records, i + batchRecords)));
             }
             if (inFlight.size() == CALLS_IN_FLIGHT) {
                 inFlight.remove().join();

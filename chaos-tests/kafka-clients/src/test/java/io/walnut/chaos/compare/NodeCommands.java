@@ -30,6 +30,8 @@ record NodeCommands(List<ProcessBuilder> nodes, String kafkaEndpoints, String na
     private static final String KAFKA_SETTINGS = """
             process.roles=broker,controller
             controller.listener.names=CONTROLLER
+            inter.broker.listener.name=REPLICATION
+            listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,REPLICATION:PLAINTEXT
             auto.create.topics.enable=false
             auto.leader.rebalance.enable=false
             min.insync.replicas=2
@@ -47,10 +49,19 @@ record NodeCommands(List<ProcessBuilder> nodes, String kafkaEndpoints, String na
             log.retention.check.interval.ms=5000
             """;
 
-    static NodeCommands walnut(Path directory, Path distribution, List<String> jvmOptions) throws IOException {
+    static NodeCommands walnut(Path directory, Path distribution, SlowLinks links, List<String> jvmOptions)
+            throws IOException {
         try (var layout = LocalCluster.create(
                 directory, LocalCluster.Settings.ofNodes(NODES).kafka())) {
             List<ProcessBuilder> nodes = new ArrayList<>();
+            for (NodeLayout peer : layout.nodes()) {
+                String address = links.addressOf(peer.peerPort());
+                for (NodeLayout node : layout.nodes()) {
+                    Path file = node.directory().resolve("walnut.yaml");
+                    Files.writeString(
+                            file, Files.readString(file).replace(peer.host() + ":" + peer.peerPort(), address));
+                }
+            }
             for (NodeLayout node : layout.nodes()) {
                 var command = new ProcessBuilder(
                         distribution.resolve("bin/walnut").toString(),
@@ -68,10 +79,10 @@ record NodeCommands(List<ProcessBuilder> nodes, String kafkaEndpoints, String na
         }
     }
 
-    static NodeCommands kafka(Path directory, boolean sync, List<String> jvmOptions) throws IOException {
-        List<String> addresses = FreePorts.onLoopback(2 * NODES).stream()
-                .map(port -> "127.0.0.1:" + port)
-                .toList();
+    static NodeCommands kafka(Path directory, boolean sync, SlowLinks links, List<String> jvmOptions)
+            throws IOException {
+        List<Integer> ports = FreePorts.onLoopback(3 * NODES);
+        List<String> addresses = ports.stream().map(port -> "127.0.0.1:" + port).toList();
         String voters = IntStream.range(0, NODES)
                 .mapToObj(i -> (i + 1) + "@" + addresses.get(NODES + i))
                 .collect(Collectors.joining(","));
@@ -83,7 +94,10 @@ record NodeCommands(List<ProcessBuilder> nodes, String kafkaEndpoints, String na
                     List.of(
                             KAFKA_SETTINGS,
                             "node.id=" + (i + 1),
-                            "listeners=PLAINTEXT://" + addresses.get(i) + ",CONTROLLER://" + addresses.get(NODES + i),
+                            "listeners=PLAINTEXT://" + addresses.get(i) + ",CONTROLLER://" + addresses.get(NODES + i)
+                                    + ",REPLICATION://" + addresses.get(2 * NODES + i),
+                            "advertised.listeners=PLAINTEXT://" + addresses.get(i) + ",REPLICATION://"
+                                    + links.addressOf(ports.get(2 * NODES + i)),
                             "controller.quorum.voters=" + voters,
                             "log.dirs=" + directory.resolve("n" + (i + 1)),
                             sync ? "log.flush.interval.messages=1" : ""));

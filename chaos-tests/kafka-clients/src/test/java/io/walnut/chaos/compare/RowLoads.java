@@ -36,7 +36,7 @@ final class RowLoads {
     static RoundLoad open(ComparisonRow row, int rate, ClientDriver driver, SampleValues values, double roundSeconds)
             throws Exception {
         return switch (row) {
-            case SATURATED_1K, SATURATED_100, LZ4, PARTITIONS, MEMORY ->
+            case SATURATED_1K, SATURATED_100, LZ4, PARTITIONS, SMALL_BATCHES, MEMORY ->
                 counted(driver::produce, 20_000, perSecond -> perSecond);
             case END_TO_END -> counted(driver::endToEnd, 200, millis -> 1000 / millis);
             case LATENCY, START_UP, FAILOVER -> latency(driver.singleAppends(), 50);
@@ -44,7 +44,7 @@ final class RowLoads {
                 callRate(Stream.generate(driver::singleAppends).limit(CLIENTS).toList(), 1);
             case TRANSACTIONS -> callRate(List.of(driver.transactions()), ClientDriver.TRANSACTION_RECORDS);
             case QUEUE -> queue(driver);
-            case FIXED_RATE -> paced(driver, values, rate, Duration.ZERO);
+            case FIXED_RATE, FOLLOWER_STALL, LEADER_STALL -> paced(driver, values, rate, Duration.ZERO);
             case HALF_LOAD ->
                 beside(latency(driver.singleAppends(), 99), paced(driver, values, rate, Duration.ofMillis(5)));
             case READ -> {
