@@ -58,10 +58,16 @@ final class ReplayCommand implements Callable<Integer> {
         Path file = new RunDirectory(directory).results();
         JsonNode results = read(file);
         RunOptions options = RunOptions.of(results.path("options"), file);
+        if (results.has("program")) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    "that run has a program of its own; read " + new RunDirectory(directory).repro()
+                            + ", and run it in the program's working directory");
+        }
         String before = verdict(results);
         try {
             Runner.Ran ran =
-                    new Runner(options, null).run(out, spec.commandLine().getErr(), now -> print(before, now));
+                    new Runner(options, null, null).run(out, spec.commandLine().getErr(), now -> print(before, now));
             return CheckCommand.code(ran.result().broken(), ran.result().good());
         } catch (IllegalArgumentException e) {
             throw new ParameterException(spec.commandLine(), e.getMessage(), e);

@@ -2,6 +2,7 @@ package io.walnut.chaos.cli;
 
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.Faults;
+import io.walnut.chaos.program.ProgramOptions;
 import io.walnut.chaos.run.RunOptions;
 import io.walnut.cli.options.OutputOption;
 import io.walnut.cli.options.UnitOptions;
@@ -17,6 +18,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
 /** {@code walnut chaos run}: starts a cluster, injects faults, and judges what the clients were told. */
@@ -34,6 +36,9 @@ final class RunCommand implements Callable<Integer> {
     private static final String NONE = "none";
 
     private static final int MOST_NODES = 7;
+
+    /** The rate of the workload beside a user's program, which should get most of the machine. */
+    private static final double RATE_BESIDE_PROGRAM = 20;
 
     @Option(
             names = "--minutes",
@@ -73,7 +78,8 @@ final class RunCommand implements Callable<Integer> {
     @Option(
             names = "--rate",
             paramLabel = "N",
-            description = "Steps per second of all clients together (default: as many as the cluster handles).")
+            description =
+                    "Steps per second of all clients together (default: as many as the cluster handles; 20 beside your program).")
     @Nullable
     Double rate;
 
@@ -120,6 +126,26 @@ final class RunCommand implements Callable<Integer> {
     @Nullable
     Path ledger;
 
+    @Option(
+            names = "--check",
+            paramLabel = "SHELL_COMMAND",
+            description = "Run this when all faults are healed. Your program fails unless it exits with 0.")
+    @Nullable
+    String check;
+
+    @Option(
+            names = "--kill-every",
+            paramLabel = "SECONDS",
+            converter = UnitOptions.WholeSeconds.class,
+            description = "Kill your program about this often, and start it again (default: never).")
+    @Nullable
+    Integer killEvery;
+
+    @Parameters(
+            paramLabel = "COMMAND",
+            description = "After --, your own program, which runs beside the workload (docs/develop/chaos.md).")
+    List<String> command = List.of();
+
     @Mixin
     OutputOption form;
 
@@ -143,6 +169,7 @@ final class RunCommand implements Callable<Integer> {
         if (!faults.isEmpty() && !among.isEmpty()) {
             throw new ParameterException(spec.commandLine(), "expected --faults or --faults-among, found both");
         }
+        ProgramOptions program = program();
         List<String> names = faults.isEmpty() ? among : faults;
         boolean none = names.equals(List.of(NONE));
         Runner.Ran ran;
@@ -154,17 +181,41 @@ final class RunCommand implements Callable<Integer> {
                     backend,
                     nodes,
                     workload,
-                    rate,
+                    program != null && rate == null ? (Double) RATE_BESIDE_PROGRAM : rate,
                     chosen.stream().map(Fault::name).toList(),
                     none ? List.of() : faults,
                     hold == null ? null : Duration.ofSeconds(hold),
                     name == null ? backend + "-" + workload : name);
             PrintWriter to = spec.commandLine().getOut();
-            ran = new Runner(options, ledger)
+            ran = new Runner(options, program, ledger)
                     .run(out, spec.commandLine().getErr(), all -> RunOutput.print(all, form.output(), to));
         } catch (IllegalArgumentException e) {
             throw new ParameterException(spec.commandLine(), e.getMessage(), e);
         }
         return CheckCommand.code(ran.result().broken(), ran.result().good());
+    }
+
+    private @Nullable ProgramOptions program() {
+        if (command.isEmpty()) {
+            if (check != null || killEvery != null) {
+                throw new ParameterException(
+                        spec.commandLine(), "--check and --kill-every need a program; add it after --");
+            }
+            return null;
+        }
+        if (!spec.commandLine().getParseResult().originalArgs().contains("--")) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    "found '" + command.getFirst() + "'; expected an option, or -- before your program");
+        }
+        if (killEvery != null && killEvery < 1) {
+            throw new ParameterException(
+                    spec.commandLine(), "--kill-every is " + killEvery + "; expected 1 or more seconds");
+        }
+        if (ledger != null) {
+            throw new ParameterException(
+                    spec.commandLine(), "a ledger records only runs without a program; leave out --ledger");
+        }
+        return new ProgramOptions(command, check, killEvery == null ? null : Duration.ofSeconds(killEvery));
     }
 }

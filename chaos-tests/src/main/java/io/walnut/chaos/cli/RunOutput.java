@@ -2,8 +2,10 @@ package io.walnut.chaos.cli;
 
 import io.walnut.chaos.fault.Faults;
 import io.walnut.chaos.fault.Nemesis;
+import io.walnut.chaos.program.ProgramVerdict;
 import io.walnut.chaos.run.ChaosRun;
 import io.walnut.cli.output.Output;
+import io.walnut.text.Printable;
 import java.io.PrintWriter;
 import java.util.LinkedHashMap;
 import java.util.Locale;
@@ -38,6 +40,12 @@ final class RunOutput {
             to.println(result.brokenOff());
         }
         CheckCommand.print(result.verdict(), to);
+        ProgramVerdict program = result.program();
+        if (program != null) {
+            to.println((program.outcome() == ProgramVerdict.Outcome.FAILED ? "YOUR PROGRAM FAILED: " : "your program: ")
+                    + program.text());
+            program.checkOutput().lines().forEach(line -> to.println("  " + Printable.of(line)));
+        }
         to.println("open " + ran.directory().page());
         to.flush();
     }
@@ -56,6 +64,9 @@ final class RunOutput {
         fields.put("impossible", ran.impossible());
         fields.put("broken_off", result.brokenOff());
         fields.putAll(CheckCommand.fields(result.verdict()));
+        if (result.program() != null) {
+            fields.put("program", result.program().fields());
+        }
         fields.put("directory", ran.directory().path().toString());
         return fields;
     }

@@ -2,8 +2,11 @@ package io.walnut.chaos.cli;
 
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.ClusterBackend;
+import io.walnut.chaos.cluster.ClusterStub;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.Faults;
+import io.walnut.chaos.program.ProgramOptions;
+import io.walnut.chaos.program.ProgramWorkload;
 import io.walnut.chaos.report.RunReport;
 import io.walnut.chaos.run.ChaosRun;
 import io.walnut.chaos.run.ClusterBackends;
@@ -43,16 +46,18 @@ final class Runner {
     private final Workload workload;
     private final List<Fault> faults;
     private final RunOptions options;
+    private final @Nullable ProgramOptions program;
     private final @Nullable Path ledger;
 
     /**
      * Checks the options without starting anything.
      *
      * @param ledger directory of the ledger to add the run to; null for none
-     * @throws IllegalArgumentException if the options name something that does not exist, or a backend that cannot run on this
-     *     machine
+     * @throws IllegalArgumentException if the options name something that does not exist, a backend that cannot run on this
+     *     machine, or a fault that it cannot inject
      */
-    Runner(RunOptions options, @Nullable Path ledger) {
+    Runner(RunOptions options, @Nullable ProgramOptions program, @Nullable Path ledger) {
+        this.program = program;
         this.options = options;
         this.ledger = ledger;
         this.backend = ClusterBackends.named(options.backend());
@@ -61,6 +66,17 @@ final class Runner {
         backend.missing().ifPresent(what -> {
             throw new IllegalArgumentException("backend '" + backend.name() + "' cannot run here: " + what);
         });
+        var planned = new ClusterStub(backend, options.nodes());
+        for (String name : options.requested()) {
+            if (Faults.named(List.of(name)).stream().noneMatch(fault -> fault.possible(planned))) {
+                throw new IllegalArgumentException(
+                        "backend '" + backend.name() + "' with " + options.nodes() + " nodes cannot inject the fault '"
+                                + name + "' on this machine; 'walnut chaos list' shows where each fault is possible");
+            }
+        }
+        if (program != null) {
+            program.requireExecutable();
+        }
     }
 
     /**
@@ -109,22 +125,29 @@ final class Runner {
     }
 
     private Ran run(RunDirectory directory, Interrupt interrupt, PrintWriter err) throws Exception {
-        try (Cluster cluster =
-                backend.create(directory.cluster(), options.nodes(), options.seed(), workload.usesKafka())) {
+        try (Cluster cluster = backend.create(
+                        directory.cluster(), options.nodes(), options.seed(), workload.usesKafka() || program != null);
+                ProgramWorkload withProgram = program == null
+                        ? null
+                        : new ProgramWorkload(workload, program, directory.path(), options.seed())) {
             List<Fault> possible =
                     faults.stream().filter(fault -> fault.possible(cluster)).toList();
             List<Fault> chosen = faults.stream()
                     .filter(fault -> possible.contains(fault) || isMissed(fault, possible))
                     .toList();
             RunOptions of = options.among(names(chosen));
-            directory.writeRepro(of, program(), TestedBuild.version() + ", commit " + TestedBuild.commit());
+            directory.writeRepro(
+                    of,
+                    program == null ? List.of() : program.arguments(),
+                    program(),
+                    TestedBuild.version() + ", commit " + TestedBuild.commit());
             Pace pace = options.rate() == null ? Pace.pausing(PAUSE) : Pace.of(options.rate());
             ChaosRun run = new ChaosRun(
                     cluster,
                     new ChaosRun.Settings(
                             of.seed(),
                             of.time(),
-                            workload,
+                            withProgram == null ? workload : withProgram,
                             chosen,
                             FAULT_EVERY,
                             PROCESSES,
@@ -140,7 +163,7 @@ final class Runner {
                 ChaosRun.Result result = run.run();
                 return new Ran(
                         of,
-                        result,
+                        withProgram == null ? result : result.with(withProgram.verdict()),
                         directory,
                         names(faults.stream()
                                 .filter(fault -> !chosen.contains(fault))

@@ -17,8 +17,13 @@ public interface Cluster extends AutoCloseable {
      *
      * @param endpoint where clients connect, {@code host:port}
      * @param kafkaEndpoint where Kafka clients connect; empty if the node has no Kafka port. The node's rack is its id
+     * @param httpUrl where records are served over HTTP; empty if they are not
      */
-    record Node(String id, String endpoint, String kafkaEndpoint) {
+    record Node(String id, String endpoint, String kafkaEndpoint, String httpUrl) {
+        public Node(String id, String endpoint, String kafkaEndpoint) {
+            this(id, endpoint, kafkaEndpoint, "");
+        }
+
         public Node(String id, String endpoint) {
             this(id, endpoint, "");
         }

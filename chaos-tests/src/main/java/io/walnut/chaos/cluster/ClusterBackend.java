@@ -25,7 +25,7 @@ public interface ClusterBackend {
      *
      * @param directory for everything that the cluster writes; absent or empty
      * @param seed of the cluster's random choices, such as some settings of its nodes
-     * @param kafka whether the nodes have a Kafka port
+     * @param kafka whether the nodes have a Kafka port and, unless they begin with an older release, a port for records over HTTP
      */
     Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException;
 

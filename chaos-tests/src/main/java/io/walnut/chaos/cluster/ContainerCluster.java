@@ -7,6 +7,7 @@ import com.github.dockerjava.api.model.Network.Ipam;
 import io.walnut.chaos.cluster.network.LinkProxy;
 import io.walnut.chaos.cluster.network.PacketFilter;
 import io.walnut.cli.local.LocalCluster;
+import io.walnut.node.Node;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -99,7 +100,11 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
                 Commands.run("chown", USER + ":" + USER, disk.toString());
                 Path clock = home.resolve("clock");
                 clocks.add(id, clock);
-                Node node = new Node(id, address + ":" + CLIENT_PORT, kafka ? address + ":" + KAFKA_PORT : "");
+                Node node = new Node(
+                        id,
+                        address + ":" + CLIENT_PORT,
+                        kafka ? address + ":" + KAFKA_PORT : "",
+                        kafka ? "http://" + address + ":" + REST_PORT : "");
                 GenericContainer<?> container =
                         container(id, address, peers, disk, clock, NodeSettings.isolated(size, seed, kafka));
                 members.put(id, new ContainerNode(docker, node, address, home, container));

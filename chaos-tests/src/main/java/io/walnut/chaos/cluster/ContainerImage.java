@@ -26,6 +26,9 @@ public final class ContainerImage {
      * Testcontainers is used, because it sets the version of Docker's API.
      */
     public static Optional<String> missing() {
+        if (ContainerImage.class.getResource("/org/testcontainers/DockerClientFactory.class") == null) {
+            return Optional.of("the release archive has no Testcontainers; run ./walnut in a checkout");
+        }
         if (!Commands.onPath("docker")) {
             return Optional.of("no 'docker' on the PATH; deploy/docker/ensure-engine.sh installs and starts an engine");
         }

@@ -2,6 +2,7 @@ package io.walnut.chaos.cluster;
 
 import io.walnut.chaos.cluster.network.LinkRules;
 import io.walnut.chaos.cluster.network.Network;
+import io.walnut.node.Node;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +22,7 @@ abstract sealed class IsolatedCluster implements Cluster, Network, Disks permits
     static final int CLIENT_PORT = 7420;
     static final int PEER_PORT = 7421;
     static final int KAFKA_PORT = 7423;
+    static final int REST_PORT = 7425;
 
     final ResourcePrefix prefix = ResourcePrefix.acquire();
     final LinkRules links = new LinkRules();

@@ -25,7 +25,9 @@ public final class NodeSettings {
     static LocalCluster.Settings isolated(int nodes, long seed, boolean kafka) {
         LocalCluster.Settings settings = of(nodes, seed);
         return kafka
-                ? settings.with("kafka.port", IsolatedCluster.KAFKA_PORT).with("tls.allow-plaintext", true)
+                ? settings.with("kafka.port", IsolatedCluster.KAFKA_PORT)
+                        .with("rest.port", IsolatedCluster.REST_PORT)
+                        .with("tls.allow-plaintext", true)
                 : settings;
     }
 

@@ -2,6 +2,7 @@ package io.walnut.chaos.cluster;
 
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
+import io.walnut.node.Node;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -53,7 +54,8 @@ public final class ProcessCluster implements Cluster, Processes, DataFiles, Outp
         @Override
         public Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException {
             LocalCluster.Settings settings = NodeSettings.of(nodes, seed);
-            return new ProcessCluster(LocalCluster.create(directory, kafka ? settings.kafka() : settings));
+            return new ProcessCluster(
+                    LocalCluster.create(directory, kafka ? settings.kafka().rest() : settings));
         }
     }
 
@@ -90,7 +92,10 @@ public final class ProcessCluster implements Cluster, Processes, DataFiles, Outp
             nodes.add(new Node(
                     layout.id(),
                     layout.endpoint(),
-                    kafka.length == local.nodes().size() ? kafka[nodes.size()] : ""));
+                    kafka.length == local.nodes().size() ? kafka[nodes.size()] : "",
+                    local.restPort(layout.id()) > 0
+                            ? "http://" + layout.host() + ":" + local.restPort(layout.id())
+                            : ""));
         }
         return List.copyOf(nodes);
     }

@@ -72,7 +72,8 @@ public final class TieredCluster implements Cluster, ArchiveStore {
         @Override
         public Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException {
             LocalCluster.Settings settings = NodeSettings.of(nodes, seed);
-            return new TieredCluster(LocalCluster.create(directory, kafka ? settings.kafka() : settings));
+            return new TieredCluster(
+                    LocalCluster.create(directory, kafka ? settings.kafka().rest() : settings));
         }
     }
 

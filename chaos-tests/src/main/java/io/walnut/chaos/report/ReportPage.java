@@ -4,6 +4,8 @@ import io.walnut.chaos.check.HistoryVerdict;
 import io.walnut.chaos.export.Exports;
 import io.walnut.chaos.fault.Nemesis;
 import io.walnut.chaos.history.Outcome;
+import io.walnut.chaos.program.ProgramVerdict;
+import io.walnut.chaos.program.ProgramWorkload;
 import io.walnut.chaos.report.RunStatistics.Kind;
 import io.walnut.chaos.run.ChaosRun;
 import java.io.IOException;
@@ -45,6 +47,9 @@ final class ReportPage {
         headline();
         figures();
         new ViolationsSection(html, drawings, result).add();
+        if (result.program() != null) {
+            new ProgramSection(html, result.program(), result.injected()).add();
+        }
         plots();
         new FaultsSection(html, drawings, report).add();
         run();
@@ -83,6 +88,9 @@ final class ReportPage {
         }
         if (!result.exceededBounds().isEmpty()) {
             return "No violation was found, but a promise was not kept";
+        }
+        if (result.program() != null && result.program().outcome() == ProgramVerdict.Outcome.FAILED) {
+            return "Your program failed: " + result.program().text();
         }
         if (!result.brokenOff().isEmpty()) {
             return "No verdict: " + result.brokenOff().split("[;:] ", 2)[0];
@@ -269,6 +277,8 @@ final class ReportPage {
             }
         }
         file(report.directory().repro(), "repeats the run");
+        file(report.directory().path().resolve(ProgramWorkload.PROGRAM_LOG), "output of your program");
+        file(report.directory().path().resolve(ProgramWorkload.CHECK_LOG), "output of your check");
         if (Files.isDirectory(report.directory().nodes())) {
             try (var logs = Files.list(report.directory().nodes())) {
                 for (Path log : logs.sorted().toList()) {

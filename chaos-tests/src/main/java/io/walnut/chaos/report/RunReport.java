@@ -87,6 +87,9 @@ public record RunReport(
         fields.put("operations", result.operations());
         fields.put("acknowledged", result.acknowledged());
         fields.put("verdict", verdict);
+        if (result.program() != null) {
+            fields.put("program", result.program().fields());
+        }
         fields.put("faults", faults());
         fields.put("liveness", liveness());
         fields.put("latency_us", latencies(statistics));

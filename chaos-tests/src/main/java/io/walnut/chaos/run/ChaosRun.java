@@ -13,6 +13,7 @@ import io.walnut.chaos.history.Events;
 import io.walnut.chaos.history.HistoryWriter;
 import io.walnut.chaos.history.Operation;
 import io.walnut.chaos.history.Operation.Action;
+import io.walnut.chaos.program.ProgramVerdict;
 import io.walnut.chaos.workload.Clients;
 import io.walnut.chaos.workload.FinalReader;
 import io.walnut.chaos.workload.Pace;
@@ -95,6 +96,7 @@ public final class ChaosRun {
      * @param exceededBounds promises about a fault or about the object store that were not kept, a sentence each
      * @param outages how long each fault kept clients from appending
      * @param brokenOff why the run ended early; empty if it did not
+     * @param program null if the run had no program of the user
      */
     public record Result(
             HistoryVerdict verdict,
@@ -107,7 +109,36 @@ public final class ChaosRun {
             List<String> exceededBounds,
             List<Outage> outages,
             String brokenOff,
-            Path history) {
+            Path history,
+            @Nullable ProgramVerdict program) {
+        /** Creates the result of a run without a program of the user. */
+        public Result(
+                HistoryVerdict verdict,
+                long operations,
+                long acknowledged,
+                List<Nemesis.Injected> injected,
+                List<String> skipped,
+                List<String> absent,
+                List<String> damages,
+                List<String> exceededBounds,
+                List<Outage> outages,
+                String brokenOff,
+                Path history) {
+            this(
+                    verdict,
+                    operations,
+                    acknowledged,
+                    injected,
+                    skipped,
+                    absent,
+                    damages,
+                    exceededBounds,
+                    outages,
+                    brokenOff,
+                    history,
+                    null);
+        }
+
         public Result {
             injected = List.copyOf(injected);
             skipped = List.copyOf(skipped);
@@ -117,9 +148,27 @@ public final class ChaosRun {
             outages = List.copyOf(outages);
         }
 
-        /** Returns whether something was violated: by an answer to a client, or by a recovery time. */
+        public Result with(ProgramVerdict ofProgram) {
+            return new Result(
+                    verdict,
+                    operations,
+                    acknowledged,
+                    injected,
+                    skipped,
+                    absent,
+                    damages,
+                    exceededBounds,
+                    outages,
+                    brokenOff,
+                    history,
+                    ofProgram);
+        }
+
+        /** Returns whether something was violated: by an answer to a client, by a recovery time, or by the user's program. */
         public boolean broken() {
-            return verdict.broken() || !exceededBounds.isEmpty();
+            return verdict.broken()
+                    || !exceededBounds.isEmpty()
+                    || (program != null && program.outcome() == ProgramVerdict.Outcome.FAILED);
         }
 
         /**

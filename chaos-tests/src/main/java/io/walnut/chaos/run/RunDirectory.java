@@ -117,14 +117,20 @@ public record RunDirectory(Path path) {
      * @param build its version and commit
      */
     public void writeRepro(RunOptions options, String program, String build) throws IOException {
+        writeRepro(options, List.of(), program, build);
+    }
+
+    /** Like the other method, with arguments that follow those of the script's caller. */
+    public void writeRepro(RunOptions options, List<String> last, String program, String build) throws IOException {
+        String rest = last.stream().map(word -> " " + quoted(word)).collect(Collectors.joining());
         String arguments =
                 options.arguments().stream().map(RunDirectory::quoted).collect(Collectors.joining(" "));
         Files.writeString(repro(), """
                 #!/bin/sh
                 # Repeats the run of this directory with the same seed and options. Arguments are added as further options.
                 # The run was made with walnut %s. Set WALNUT_PROGRAM to use another program.
-                exec "${WALNUT_PROGRAM:-%s}" %s "$@"
-                """.formatted(build, program, arguments));
+                exec "${WALNUT_PROGRAM:-%s}" %s "$@"%s
+                """.formatted(build, program, arguments, rest));
         Files.setPosixFilePermissions(repro(), PosixFilePermissions.fromString("rwxr-xr-x"));
     }
 

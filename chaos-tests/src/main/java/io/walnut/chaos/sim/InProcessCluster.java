@@ -6,6 +6,7 @@ import io.walnut.chaos.cluster.DataFiles;
 import io.walnut.chaos.cluster.NodeSettings;
 import io.walnut.chaos.cluster.Restarts;
 import io.walnut.chaos.cluster.network.Network;
+import io.walnut.node.Node;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.net.FreePorts;
@@ -88,7 +89,7 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
                     seed,
                     Map.of(NodeSettings.HEAP_BATCHES, NodeSettings.heapBatches(seed)),
                     kafka,
-                    false);
+                    kafka);
             cluster.log = new NodeLog(directory.resolve("nodes.log"));
             return cluster;
         }
@@ -203,9 +204,17 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
     @Override
     public List<Node> nodes() {
         return relays.entrySet().stream()
-                .map(each ->
-                        new Node(each.getKey(), LOOPBACK + ":" + each.getValue().port(), kafkaEndpoint(each.getKey())))
+                .map(each -> new Node(
+                        each.getKey(),
+                        LOOPBACK + ":" + each.getValue().port(),
+                        kafkaEndpoint(each.getKey()),
+                        httpUrl(each.getKey())))
                 .toList();
+    }
+
+    private String httpUrl(String id) {
+        ClientRelay relay = restRelays.get(id);
+        return relay == null ? "" : "http://" + LOOPBACK + ":" + relay.port();
     }
 
     String kafkaEndpoint(String id) {

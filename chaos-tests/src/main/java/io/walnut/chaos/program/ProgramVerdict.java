@@ -1,0 +1,52 @@
+package io.walnut.chaos.program;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/**
+ * What became of the user's program.
+ *
+ * @param text one sentence without a full stop
+ * @param checkOutput the end of what the check has printed
+ */
+public record ProgramVerdict(Outcome outcome, String text, List<Exit> exits, String checkOutput) {
+    /** The verdict itself. */
+    public enum Outcome {
+        PASSED,
+        FAILED,
+        NOT_CHECKED
+    }
+
+    /**
+     * An end of the program during the run.
+     *
+     * @param nanos the time on the run's clock
+     * @param killed whether the harness has killed it
+     */
+    public record Exit(long nanos, boolean killed, int code) {
+        boolean isCrash() {
+            return !killed && code != 0;
+        }
+
+        public String text() {
+            return killed ? "killed by the harness" : "exited with " + code;
+        }
+    }
+
+    public ProgramVerdict {
+        exits = List.copyOf(exits);
+    }
+
+    /** Returns the fields for JSON. */
+    public Map<String, Object> fields() {
+        Map<String, Object> fields = new LinkedHashMap<>();
+        fields.put("outcome", outcome.name().toLowerCase(Locale.ROOT));
+        fields.put("text", text);
+        fields.put("kills", exits.stream().filter(Exit::killed).count());
+        fields.put("crashes", exits.stream().filter(Exit::isCrash).count());
+        fields.put("check_output", checkOutput);
+        return fields;
+    }
+}
