@@ -26,8 +26,19 @@
     <surefire.printSummary>true</surefire.printSummary>
   </properties>
 
-  <!-- These order the build. The starter depends on all other modules. -->
+  <!-- These order the build. Together they depend on all other modules. -->
   <dependencies>
+    <dependency>
+      <groupId>io.walnut</groupId>
+      <artifactId>walnut-chaos-tests</artifactId>
+      <version>${project.version}</version>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
     <dependency>
       <groupId>io.walnut</groupId>
       <artifactId>walnut-bom</artifactId>
@@ -84,6 +95,10 @@
                 <add module="client/spring-boot-starter" artifact="walnut-spring-boot-starter"/>
                 <add module="client/testcontainers" artifact="walnut-testcontainers"/>
                 <add module="wal-engine" artifact="walnut-wal-engine"/>
+                <add module="raft-node" artifact="walnut-raft-node"/>
+                <add module="raft-node/kafka" artifact="walnut-kafka"/>
+                <add module="raft-node/cli" artifact="walnut-cli"/>
+                <add module="chaos-tests" artifact="walnut-chaos-tests"/>
                 <checksum algorithm="SHA-1" fileext=".sha1">
                   <fileset dir="${repository}"/>
                 </checksum>

@@ -19,5 +19,13 @@
       <directory>${project.build.directory}/maven-repository</directory>
       <outputDirectory>maven-repository</outputDirectory>
     </fileSet>
+    <!-- The command 'chaos', without the libraries of its backend for containers, which needs a checkout. -->
+    <fileSet>
+      <directory>${checkout}/chaos-tests/target</directory>
+      <outputDirectory>lib</outputDirectory>
+      <includes>
+        <include>walnut-chaos-tests-${project.version}.jar</include>
+      </includes>
+    </fileSet>
   </fileSets>
 </assembly>

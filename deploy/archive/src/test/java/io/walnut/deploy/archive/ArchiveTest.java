@@ -47,6 +47,7 @@ class ArchiveTest {
         assertThat(filesIn(home.resolve("lib")))
                 .filteredOn(name -> name.startsWith("walnut"))
                 .containsExactlyInAnyOrder(
+                        "walnut-chaos-tests-" + VERSION + ".jar",
                         "walnut-cli-" + VERSION + ".jar",
                         "walnut-client-" + VERSION + ".jar",
                         "walnut-kafka-" + VERSION + ".jar",
@@ -55,6 +56,35 @@ class ArchiveTest {
         assertThat(Files.readAllLines(home.resolve("deploy/helm/walnut/Chart.yaml")))
                 .contains("version: " + VERSION, "appVersion: " + VERSION);
         assertThat(home.resolve("sbom.cdx.json")).content().contains("io.walnut/walnut-raft-node@" + VERSION);
+    }
+
+    @Test
+    void theChaosCommandRunsAProgram() throws Exception {
+        Path walnut = home.resolve("bin/walnut");
+        assertThat(run(JAVA_25, walnut, "chaos", "list")).contains("kill-leader");
+        assertThat(run(
+                        JAVA_25,
+                        walnut,
+                        "chaos",
+                        "run",
+                        "--nodes=1",
+                        "--minutes=0.01",
+                        "--faults=none",
+                        "--check=" + walnut + " log describe mine",
+                        "--",
+                        walnut,
+                        "log",
+                        "create",
+                        "mine"))
+                .contains("your program: the check exited with 0");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"walnut-raft-node, io/walnut/node/EmbeddedWalnut", "walnut-chaos-tests, io/walnut/chaos/sim/SimCluster"
+    })
+    void embeddedLogsAndTheSimulationKitHaveClassesAndSources(String artifact, String type) throws Exception {
+        assertThat(entries(artifact(artifact, ".jar"))).contains(type + ".class");
+        assertThat(entries(artifact(artifact, "-sources.jar"))).contains(type + ".java");
     }
 
     @Test
@@ -120,7 +150,7 @@ class ArchiveTest {
 
         assertThat(filesIn(repository))
                 .filteredOn(name -> name.endsWith(".pom"))
-                .hasSize(5)
+                .hasSize(9)
                 .allSatisfy(name -> assertThat(repository.resolve(name))
                         .content()
                         .contains("<version>" + VERSION + "</version>")
