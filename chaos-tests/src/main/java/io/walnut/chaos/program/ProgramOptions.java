@@ -22,7 +22,7 @@ public record ProgramOptions(
         command = List.copyOf(command);
     }
 
-    /** @throws IllegalArgumentException if there is no such program */
+    /** Throws an {@link IllegalArgumentException} if there is no such program. */
     public void requireExecutable() {
         String program = command.getFirst();
         boolean found = program.contains("/")

@@ -133,8 +133,9 @@ public final class WalnutCli {
     public static CommandLine commandLineFor(Terminal terminal, String... args) {
         Supplier<Object> named = args.length == 0 ? null : commands(terminal).get(args[0]);
         CommandLine walnut = named == null ? commandLine(terminal) : RootCommand.with(terminal, named.get());
-        // An argument such as @file belongs to the program that 'queue work' runs.
-        return walnut.setExpandAtFiles(!command(args).equals("queue"));
+        // An argument such as @file belongs to the program that 'queue work' or 'chaos run' runs.
+        return walnut.setExpandAtFiles(!command(args).equals("queue")
+                && !(command(args).equals("chaos") && List.of(args).contains("--")));
     }
 
     private static Map<String, Supplier<Object>> commands(Terminal terminal) {
