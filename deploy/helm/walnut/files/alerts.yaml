@@ -324,7 +324,7 @@ groups:
           severity: critical
         annotations:
           summary: A member does not answer the leader.
-          description: Member {{ $labels.member }} does not answer. Start it, or check the network to its peer port.
+          description: Member {{ $labels.member }} does not answer. Start it, or check its disk and the network to its peer port.
           runbook_url: docs/operate/runbooks.md#walnutalarmunreachable
       - alert: WalnutAlarmSecurity
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="security"}) > 0

@@ -141,7 +141,7 @@ public final class Questions {
         long behind = now.committed() - member.appliedIndex();
         ClusterStatus earlier = before.answers().getOrDefault(id, member);
         String cause;
-        if (member.leaderId().isEmpty()) {
+        if (member.leaderId().isEmpty() && !member.storageSlow()) {
             cause =
                     "it hears no leader; check the network to its peer port, and that no member has revoked its certificate";
         } else if (member.walDurableLsn() >= before.committed()) {

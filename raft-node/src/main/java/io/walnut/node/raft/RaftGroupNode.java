@@ -15,6 +15,7 @@ import io.walnut.node.raft.repair.StorageMaintenance;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.WalnutStateMachine;
 import io.walnut.node.raft.transport.FollowerFields;
+import io.walnut.node.raft.transport.LaterTerms;
 import io.walnut.node.raft.vote.GroupKind;
 import java.io.IOException;
 import java.time.Duration;
@@ -173,18 +174,20 @@ public final class RaftGroupNode implements AutoCloseable {
         boolean open = log.isOpened() && info.isAlive() && !watchdog.hasFailed();
         TermIndex last = open ? log.getLastEntryTermIndex() : null;
         TermAndRole termAndRole = TermAndRole.of(info);
+        boolean deposed = LaterTerms.haveDeposed(division);
+        RaftStatus.Role role = deposed ? RaftStatus.Role.FOLLOWER : termAndRole.role();
         return new RaftStatus(
                 options.nodeId(),
-                open ? termAndRole.role() : RaftStatus.Role.CLOSED,
+                open ? role : RaftStatus.Role.CLOSED,
                 termAndRole.term(),
-                TermAndRole.leaderId(info),
+                deposed ? null : TermAndRole.leaderId(info),
                 open ? log.getStartIndex() : RaftLog.INVALID_LOG_INDEX,
                 last == null ? RaftLog.INVALID_LOG_INDEX : last.getIndex(),
                 open ? log.getFlushIndex() : RaftLog.INVALID_LOG_INDEX,
                 log.getLastCommittedIndex(),
                 reads.appliedIndex(),
                 latestSnapshot(),
-                TermAndRole.matchIndexes(info),
+                deposed ? Map.of() : TermAndRole.matchIndexes(info),
                 commitIndexes(),
                 troubles(info),
                 open);

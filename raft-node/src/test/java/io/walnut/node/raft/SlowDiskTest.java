@@ -103,6 +103,9 @@ class SlowDiskTest {
         await(
                 "the hang is noticed",
                 () -> cluster.node(slow).health().slowDisk().orElse("").contains("does not answer"));
+        await(
+                "the former leader no longer claims to lead",
+                () -> cluster.node(slow).status().role() != RaftStatus.Role.LEADER);
         RaftStatus status = cluster.node(slow).status();
         assertThat(status.troubles())
                 .singleElement()

@@ -19,7 +19,8 @@ public record Alarm(String node, Kind kind, long sinceMs, boolean cleared) {
         SLOW_DISK("the disk hangs or is much slower than the others; check the device"),
         CLOCK("the clock differs from the others by more than 5 s; check time synchronisation"),
         LAGGING("the member is more than 10 s behind; run 'walnut explain why-lagging'"),
-        UNREACHABLE("the member does not answer the leader; start it, or check the network to its peer port"),
+        UNREACHABLE(
+                "the member does not answer the leader; start it, or check its disk and the network to its peer port"),
         SECURITY(
                 "the access file differs from another member's, credentials cannot be reloaded, or a certificate is expiring; see the member's log"),
         FUTURE_TIME(

@@ -2,6 +2,7 @@ package io.walnut.node.raft.health;
 
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.raft.transport.HealthReport;
+import io.walnut.node.raft.transport.LaterTerms;
 import io.walnut.node.raft.transport.MemberReading;
 import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.wire.PeerCall;
@@ -75,7 +76,7 @@ public final class AlarmWatch {
         }
         nextUpdateNanos = nowNanos + UPDATE_INTERVAL.toNanos();
         try {
-            if (division.getInfo().isLeaderReady()) {
+            if (division.getInfo().isLeaderReady() && !LaterTerms.haveDeposed(division)) {
                 updateAsLeader(nowNanos);
                 return;
             }

@@ -51,7 +51,12 @@ public final class Leadership implements LeadershipPolicy.Handover {
                     CallId.getAndIncrement(),
                     RaftPeerId.valueOf(target.get()),
                     timeout.toMillis()));
-            LOG.info("{}: leadership to {}: success={}", division.getId(), target.get(), reply.isSuccess());
+            LOG.info(
+                    "{}: leadership to {}: success={}{}",
+                    division.getId(),
+                    target.get(),
+                    reply.isSuccess(),
+                    reply.isSuccess() ? "" : " (this node has not heard from it as the leader in time)");
         } catch (IOException e) {
             LOG.info(
                     "{}: cannot transfer leadership, the others will elect a leader: {}",

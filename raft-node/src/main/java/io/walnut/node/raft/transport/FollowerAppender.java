@@ -34,6 +34,9 @@ final class FollowerAppender extends LogAppenderBase {
     private final RaftRpcRequestProto header;
     private volatile boolean started;
 
+    /** Whether the follower has answered with a later term. */
+    volatile boolean isInLaterTerm;
+
     FollowerAppender(RaftServer.Division server, LeaderState state, FollowerInfo follower, PeerTransport transport) {
         super(server, state, follower);
         this.term = server.getInfo().getCurrentTerm();
@@ -120,6 +123,9 @@ final class FollowerAppender extends LogAppenderBase {
     /** Does not take the server's lock, which may be held while the disk hangs. */
     @Override
     public boolean onFollowerTerm(long term) {
+        if (term > this.term) {
+            isInLaterTerm = true;
+        }
         try {
             return isRunning() && getLeaderState().onFollowerTerm(getFollower(), term);
         } catch (IllegalStateException e) {

@@ -1,0 +1,18 @@
+package io.walnut.node.raft.transport;
+
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.LeaderSeam;
+import org.apache.ratis.server.leader.LeaderState;
+
+/** Tells that a leader has been deposed before Ratis does. Ratis needs a lock for that, which may be held for as long as the disk hangs. */
+public final class LaterTerms {
+    private LaterTerms() {}
+
+    /** Returns whether a member still has the role of a leader, although a follower has answered it with a later term. Never blocks. */
+    public static boolean haveDeposed(RaftServer.Division division) {
+        LeaderState leader = LeaderSeam.ready(division);
+        return leader != null
+                && LeaderSeam.appenders(leader).stream()
+                        .anyMatch(each -> each instanceof FollowerAppender own && own.isInLaterTerm);
+    }
+}
