@@ -113,7 +113,7 @@ public final class SystemCallFault extends NamedFault {
     @Override
     public boolean possible(Cluster cluster) {
         return cluster.ability(Processes.class).isPresent()
-                && cluster.ability(DataFiles.class).isPresent()
+                && (anyFile || cluster.ability(DataFiles.class).isPresent())
                 && Commands.onPath("strace");
     }
 
@@ -133,15 +133,17 @@ public final class SystemCallFault extends NamedFault {
         if (pid.isEmpty()) {
             return false;
         }
-        DataFiles files = cluster.ability(DataFiles.class).orElseThrow();
+
         Path trace = Files.createTempFile("walnut-chaos-", ".strace");
         List<String> command = new ArrayList<>(List.of("strace", "-f", "-qq", "-o", trace.toString()));
         command.addAll(List.of("-p", Long.toString(pid.getAsLong())));
-        List<Path> only = anyFile ? List.of() : NodeFiles.ALL.in(files.directory(node));
-        for (Path file : only) {
-            Path inside = files.directoryInside(node)
-                    .resolve(files.directory(node).relativize(file).toString());
-            command.addAll(List.of("-P", inside.toString()));
+        if (!anyFile) {
+            DataFiles files = cluster.ability(DataFiles.class).orElseThrow();
+            for (Path file : NodeFiles.ALL.in(files.directory(node))) {
+                Path inside = files.directoryInside(node)
+                        .resolve(files.directory(node).relativize(file).toString());
+                command.addAll(List.of("-P", inside.toString()));
+            }
         }
         command.addAll(List.of("-e", "trace=" + calls, "-e", "inject=" + calls + ":" + injection));
         Process tracer = new ProcessBuilder(command)
