@@ -113,7 +113,6 @@ final class NodeProcess {
         command.add(mark());
         // The same options as in bin/walnut. docs/reference/configuration.md explains them.
         command.add("-XX:MetaspaceSize=128m");
-        command.addAll(List.of("-XX:MaxInlineLevel=5", "-XX:FreqInlineSize=100", "-XX:InlineSmallCode=800"));
         command.addAll(jvmOptions);
         if (jvmOptions.stream().noneMatch(option -> COLLECTOR.matcher(option).matches())) {
             command.add("-XX:+UseParallelGC");
