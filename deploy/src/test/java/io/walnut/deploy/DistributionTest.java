@@ -6,9 +6,12 @@ import java.io.IOException;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.PathMatcher;
 import java.util.List;
+import java.util.TreeSet;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** What the distribution contains, according to its description: it is packed after these tests. */
@@ -38,5 +41,28 @@ class DistributionTest {
                                     .getPathMatcher("glob:" + glob)
                                     .matches(Path.of(page)));
                 });
+    }
+
+    @Test
+    void everyFileThatTheManualLinksIsIncluded() throws Exception {
+        Path root = ROOT.toAbsolutePath().normalize();
+        List<PathMatcher> included = groups(INCLUDE, Path.of("src", "assembly", "contents.xml")).stream()
+                .map(glob -> FileSystems.getDefault().getPathMatcher("glob:" + glob))
+                .toList();
+        var linked = new TreeSet<Path>();
+        try (Stream<Path> files = Files.walk(root.resolve("docs"))) {
+            for (Path page :
+                    files.filter(file -> file.toString().endsWith(".md")).toList()) {
+                groups(LINK, page)
+                        .forEach(link -> linked.add(
+                                root.relativize(page.resolveSibling(link).normalize())));
+            }
+        }
+        linked.remove(Path.of("README.md")); // the distribution has its own
+
+        assertThat(linked)
+                .isNotEmpty()
+                .filteredOn(file -> included.stream().noneMatch(glob -> glob.matches(file)))
+                .isEmpty();
     }
 }

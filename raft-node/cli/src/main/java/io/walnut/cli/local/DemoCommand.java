@@ -32,7 +32,7 @@ public final class DemoCommand implements Callable<Integer> {
     @Option(
             names = "--input",
             paramLabel = "FILE",
-            description = "File to append, one record for each line (default: the sources of this checkout).")
+            description = "File to append, one record for each line (default: numbered sample lines).")
     @Nullable
     Path input;
 
