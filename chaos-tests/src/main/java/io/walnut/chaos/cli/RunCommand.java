@@ -129,7 +129,8 @@ final class RunCommand implements Callable<Integer> {
     @Option(
             names = "--check",
             paramLabel = "SHELL_COMMAND",
-            description = "Run this when all faults are healed. Your program fails unless it exits with 0.")
+            description =
+                    "Run this when all faults are healed. Exit code 0: your program has passed; 5: inconclusive; any other: it has failed.")
     @Nullable
     String check;
 

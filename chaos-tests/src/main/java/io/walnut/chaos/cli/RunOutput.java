@@ -25,7 +25,11 @@ final class RunOutput {
             return;
         }
         to.printf(
-                Locale.ROOT, "%,d operations, %,d records acknowledged%n", result.operations(), result.acknowledged());
+                Locale.ROOT,
+                "%s%,d operations, %,d records acknowledged%n",
+                result.program() == null ? "" : "the harness's own workload: ",
+                result.operations(),
+                result.acknowledged());
         injected(result).forEach((fault, times) -> to.printf(Locale.ROOT, "fault %s: %,d times%n", fault, times));
         result.skipped().forEach(fault -> to.println("fault " + fault + ": NOT RUN, not possible on this cluster"));
         result.damages().forEach(line -> to.println("damage that no fault explains: " + line));
@@ -42,6 +46,7 @@ final class RunOutput {
         CheckCommand.print(result.verdict(), to);
         ProgramVerdict program = result.program();
         if (program != null) {
+            to.printf(Locale.ROOT, "kills of your program: %,d%n", program.kills());
             to.println((program.outcome() == ProgramVerdict.Outcome.FAILED ? "YOUR PROGRAM FAILED: " : "your program: ")
                     + program.text());
             program.checkOutput().lines().forEach(line -> to.println("  " + Printable.of(line)));

@@ -49,9 +49,9 @@ final class RunProgress implements AutoCloseable {
 
     private void show() {
         ChaosRun.Progress now = run.progress();
-        long elapsed = now.nanos() / 1_000_000_000;
+        long elapsed = Math.min(now.nanos() / 1_000_000_000, seconds);
         if (bar != null) {
-            bar.stepTo(Math.min(elapsed, seconds));
+            bar.stepTo(elapsed);
             bar.setExtraMessage(String.format(
                     Locale.ROOT, " %s, %,d acknowledged, %,d faults", now.phase(), now.acknowledged(), now.faults()));
         } else {

@@ -16,6 +16,7 @@ public record ProgramVerdict(Outcome outcome, String text, List<Exit> exits, Str
     public enum Outcome {
         PASSED,
         FAILED,
+        /** The check did not run, or found that the run proves nothing. */
         NOT_CHECKED
     }
 
@@ -39,12 +40,16 @@ public record ProgramVerdict(Outcome outcome, String text, List<Exit> exits, Str
         exits = List.copyOf(exits);
     }
 
+    public long kills() {
+        return exits.stream().filter(Exit::killed).count();
+    }
+
     /** Returns the fields for JSON. */
     public Map<String, Object> fields() {
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("outcome", outcome.name().toLowerCase(Locale.ROOT));
         fields.put("text", text);
-        fields.put("kills", exits.stream().filter(Exit::killed).count());
+        fields.put("kills", kills());
         fields.put("crashes", exits.stream().filter(Exit::isCrash).count());
         fields.put("check_output", checkOutput);
         return fields;

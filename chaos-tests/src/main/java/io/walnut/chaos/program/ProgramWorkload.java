@@ -29,6 +29,8 @@ public final class ProgramWorkload implements Workload, AutoCloseable {
 
     private static final Duration CHECK_TIME = Duration.ofMinutes(5);
     private static final int SHOWN_OUTPUT_BYTES = 4_096;
+    /** The exit code of a check that cannot tell. The harness uses the same code for an inconclusive run. */
+    private static final int INCONCLUSIVE = 5;
 
     private final Workload beside;
     private final ProgramOptions options;
@@ -122,13 +124,22 @@ public final class ProgramWorkload implements Workload, AutoCloseable {
         } finally {
             ProgramSupervisor.end(process, Duration.ZERO);
         }
-        return new ProgramVerdict(
-                ended && process.exitValue() == 0 ? Outcome.PASSED : Outcome.FAILED,
-                ended
-                        ? "the check exited with " + process.exitValue()
-                        : "the check did not end within " + CHECK_TIME.toMinutes() + " minutes",
-                program.exits(),
-                endOf(directory.resolve(CHECK_LOG)));
+        String output = endOf(directory.resolve(CHECK_LOG));
+        if (!ended) {
+            return new ProgramVerdict(
+                    Outcome.FAILED,
+                    "the check did not end within " + CHECK_TIME.toMinutes() + " minutes",
+                    program.exits(),
+                    output);
+        }
+        Outcome outcome = switch (process.exitValue()) {
+            case 0 -> Outcome.PASSED;
+            case INCONCLUSIVE -> Outcome.NOT_CHECKED;
+            default -> Outcome.FAILED;
+        };
+        String text = "the check exited with " + process.exitValue()
+                + (outcome == Outcome.NOT_CHECKED ? ", so the run is inconclusive" : "");
+        return new ProgramVerdict(outcome, text, program.exits(), output);
     }
 
     private static String endOf(Path file) throws IOException {

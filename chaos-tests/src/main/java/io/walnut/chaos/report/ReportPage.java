@@ -95,6 +95,9 @@ final class ReportPage {
         if (!result.brokenOff().isEmpty()) {
             return "No verdict: " + result.brokenOff().split("[;:] ", 2)[0];
         }
+        if (result.program() != null && result.program().outcome() == ProgramVerdict.Outcome.NOT_CHECKED) {
+            return "No verdict: " + result.program().text();
+        }
         if (!verdict.conclusive()) {
             return "No verdict: not every log was read to its end";
         }

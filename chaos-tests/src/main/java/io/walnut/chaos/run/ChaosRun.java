@@ -182,7 +182,8 @@ public final class ChaosRun {
                     && skipped.isEmpty()
                     && absent.isEmpty()
                     && damages.isEmpty()
-                    && brokenOff.isEmpty();
+                    && brokenOff.isEmpty()
+                    && (program == null || program.outcome() == ProgramVerdict.Outcome.PASSED);
         }
     }
 

@@ -87,6 +87,20 @@ class ProgramRunTest {
                 .contains("Your program failed", "twice: payment 1", "killed by the harness");
     }
 
+    @Test
+    @Tag("slow")
+    void aCheckThatCannotTellMakesTheRunInconclusive() {
+        assertThat(run("--minutes=0.05", "--faults=none", "--check=exit 5", "--", "true"))
+                .as("%s", output)
+                .isEqualTo(5);
+
+        assertThat(output.toString())
+                .contains("the harness's own workload: ", "kills of your program: 0", "the run is inconclusive");
+        assertThat(directory.resolve("own/latest/index.html"))
+                .content()
+                .contains("No verdict: the check exited with 5");
+    }
+
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',

@@ -16,9 +16,10 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Builds the example service from the archive, and runs it under faults with a PostgreSQL of its own. */
-@Timeout(value = 12, unit = TimeUnit.MINUTES)
+@Timeout(value = 15, unit = TimeUnit.MINUTES)
 class OrdersExampleTest {
     private static final Path PG_VIRTUALENV = Path.of("/usr/bin/pg_virtualenv");
+    private static final int INCONCLUSIVE = 5;
 
     private record Result(int status, String output) {}
 
@@ -38,7 +39,7 @@ class OrdersExampleTest {
 
     @Test
     void everythingArrivesOnceWhileNodesAndTheServiceAreKilled() throws Exception {
-        Result result = buildAndRun("--faults=kill", "--minutes=1.5", "--kill-every=25");
+        Result result = buildAndRun("kill", 1.5, 25);
 
         assertThat(result.status()).as(result.output()).isZero();
         assertThat(result.output()).contains("your program: the check exited with 0");
@@ -47,10 +48,16 @@ class OrdersExampleTest {
     @Test
     void withoutIdempotencyKeysTheReportShowsDuplicates() throws Exception {
         Path outbox = example.resolve("src/main/java/com/example/orders/Outbox.java");
-        Files.writeString(outbox, Files.readString(outbox).replace(", AppendCondition.idempotencyKey(row.id())", ""));
+        // The pause keeps the relay between an append and its commit for nearly all of the time, at any speed of the
+        // machine.
+        Files.writeString(
+                outbox,
+                Files.readString(outbox)
+                        .replace(
+                                ", AppendCondition.idempotencyKey(row.id()));",
+                                "); if (row == rows.getFirst()) { java.util.concurrent.locks.LockSupport.parkNanos(500_000_000); }"));
 
-        // If the cluster stays up, the relay is busy whenever the service is killed.
-        Result result = buildAndRun("--faults=none", "--minutes=1.2", "--kill-every=20");
+        Result result = buildAndRun("none", 1.2, 20);
 
         assertThat(result.status()).as(result.output()).isEqualTo(7);
         try (Stream<Path> files = Files.walk(example.resolve("store"))) {
@@ -80,7 +87,7 @@ class OrdersExampleTest {
                 .isEmpty();
     }
 
-    private Result buildAndRun(String faults, String minutes, String kills) throws Exception {
+    private Result buildAndRun(String faults, double minutes, int killEvery) throws Exception {
         assumeTrue(
                 Files.exists(PG_VIRTUALENV) || Boolean.getBoolean("walnut.require-tools"),
                 "needs Debian's package postgresql");
@@ -88,7 +95,24 @@ class OrdersExampleTest {
         Result build = run(example.resolve("build"), "-Dmaven.repo.local=" + localRepository);
         run("rm", "-r", localRepository); // JUnit would print a warning for each link
         assertThat(build.status()).as(build.output()).isZero();
-        return run(PG_VIRTUALENV, "-t", example.resolve("chaos"), faults, minutes, kills, "--seed=1");
+        Result result = chaos(faults, minutes, killEvery);
+        if (result.status() != INCONCLUSIVE) {
+            return result;
+        }
+        // The recipe says to give the shop more time.
+        run("rm", "-r", example.resolve("store"));
+        return chaos(faults, 3 * minutes, 3 * killEvery);
+    }
+
+    private Result chaos(String faults, double minutes, int killEvery) throws Exception {
+        return run(
+                PG_VIRTUALENV,
+                "-t",
+                example.resolve("chaos"),
+                "--faults=" + faults,
+                "--minutes=" + minutes,
+                "--kill-every=" + killEvery,
+                "--seed=1");
     }
 
     private Result run(Object... arguments) throws Exception {
