@@ -85,6 +85,10 @@ final class Program {
         return process.getOutputStream();
     }
 
+    String errSoFar() throws IOException {
+        return Files.readString(err);
+    }
+
     /** Ctrl-C, as a terminal sends it. */
     void interrupt() throws IOException, InterruptedException {
         signal("INT");

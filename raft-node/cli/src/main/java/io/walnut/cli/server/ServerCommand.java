@@ -16,7 +16,13 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,7 +43,7 @@ import picocli.CommandLine.Spec;
             "precedence over the file. --print-config shows all values and where they come from.",
             "",
             "Exit codes: 0 the node was stopped; 2 the configuration is wrong; 3 the node cannot start (port, data",
-            "directory, log); 4 the node failed while it was running."
+            "directory, log); 4 the node failed while it was running; 143 SIGTERM ended a long start."
         })
 public final class ServerCommand implements Callable<Integer> {
     static final int EXIT_CONFIG = 2;
@@ -46,6 +52,9 @@ public final class ServerCommand implements Callable<Integer> {
 
     /** The process ends this long after {@code node.stop-delay}, even if the node has not stopped. Kubernetes and systemd wait for at least 10 s. */
     private static final Duration STOP_LIMIT = Duration.ofMillis(9_500);
+
+    /** How long a request to stop waits for the start to end. A longer recovery is abandoned, which is as safe as a crash. */
+    private static final Duration START_WAIT = Duration.ofSeconds(5);
 
     private static final Logger LOG = LoggerFactory.getLogger(ServerCommand.class);
 
@@ -103,13 +112,29 @@ public final class ServerCommand implements Callable<Integer> {
     }
 
     private static void run(NodeConfig config) throws StartException, InterruptedException {
-        Node node = Node.start(config, ServerCommand::fail);
+        // A node serves clients, and may lead, before its start has ended, so the hook comes first.
+        var started = new CompletableFuture<Node>();
         Runtime.getRuntime()
                 .addShutdownHook(Thread.ofPlatform()
                         .name("stop")
-                        .unstarted(() -> stop(node, STOP_LIMIT.plus(config.stopDelay()))));
+                        .unstarted(() -> stopOnceStarted(started, STOP_LIMIT.plus(config.stopDelay()))));
+        try {
+            started.complete(Node.start(config, ServerCommand::fail));
+        } finally {
+            started.cancel(false);
+        }
         // Waits for ever. The shutdown hook ends the process.
         new CountDownLatch(1).await();
+    }
+
+    private static void stopOnceStarted(Future<Node> started, Duration limit) {
+        try {
+            stop(started.get(START_WAIT.toMillis(), TimeUnit.MILLISECONDS), limit);
+        } catch (CancellationException e) {
+            LOG.debug("the start has failed, and its exit code stands");
+        } catch (TimeoutException | ExecutionException | InterruptedException e) {
+            LOG.warn("the node is still starting; ending the process");
+        }
     }
 
     private static void stop(Node node, Duration limit) {
