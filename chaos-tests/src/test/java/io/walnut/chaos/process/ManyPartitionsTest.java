@@ -13,12 +13,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.TopicDescription;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.LeaderNotAvailableException;
 import org.apache.kafka.common.errors.PolicyViolationException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -119,13 +121,21 @@ class ManyPartitionsTest {
         return Admin.create(Map.of("bootstrap.servers", cluster.kafkaEndpoints(), "request.timeout.ms", 120_000));
     }
 
+    /** A follower that is still applying the creation asks the client to try again, and Kafka's admin client leaves that to its caller. */
     private static TopicDescription describe(Admin admin) throws Exception {
-        return admin.describeTopics(List.of("topic-0"))
-                .allTopicNames()
-                .get()
-                .values()
-                .iterator()
-                .next();
+        for (int attempt = 1; ; attempt++) {
+            try {
+                return admin.describeTopics(List.of("topic-0"))
+                        .allTopicNames()
+                        .get()
+                        .get("topic-0");
+            } catch (ExecutionException e) {
+                if (attempt == 30 || !(e.getCause() instanceof LeaderNotAvailableException)) {
+                    throw e;
+                }
+                Thread.sleep(100);
+            }
+        }
     }
 
     private static <T> T timed(String step, Callable<T> work) throws Exception {
