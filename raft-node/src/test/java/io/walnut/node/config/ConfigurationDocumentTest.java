@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 class ConfigurationDocumentTest {
@@ -15,5 +16,17 @@ class ConfigurationDocumentTest {
             String fallback = setting.fallback() == null ? "must be given" : "`" + setting.fallback() + "`";
             assertThat(document).contains("| `" + setting.key() + "` | " + fallback + " |");
         }
+    }
+
+    @Test
+    void aNodeDoesNotWarnOfADocumentedVariable() throws Exception {
+        String document = Files.readString(Path.of("../docs/reference/configuration.md"));
+
+        assertThat(Pattern.compile("(?m)^\\| `(WALNUT_\\w+)` \\|")
+                        .matcher(document)
+                        .results()
+                        .map(row -> row.group(1)))
+                .isNotEmpty()
+                .isSubsetOf(Settings.OTHER_VARIABLES);
     }
 }
