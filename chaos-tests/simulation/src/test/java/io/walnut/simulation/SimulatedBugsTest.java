@@ -17,6 +17,9 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("slow")
 class SimulatedBugsTest {
     private static final Path BUGS = Path.of("src/test/resources/bugs");
+    /** Most bugs show within ten seeds, and the rarest in about one of forty. */
+    private static final int MINUTES = 8;
+
     private static final String BREAKS = "# breaks:";
 
     static List<String> bugs() throws IOException {
@@ -48,7 +51,8 @@ class SimulatedBugsTest {
                         "-Dwalnut.world=" + (bug.startsWith("repair-") ? "repair" : "product"),
                         "-Dwalnut.first-failure=true",
                         "-Dwalnut.shrink-runs=0"),
-                "3");
+                "" + MINUTES,
+                "" + System.currentTimeMillis());
         output.lines()
                 .filter(line -> line.contains(" seeds from "))
                 .forEach(line -> System.out.println(bug + ": " + line));

@@ -27,8 +27,8 @@ final class SimulationProcess {
                 .redirectOutput(output.toFile())
                 .start();
         try {
-            assertThat(process.waitFor(4, TimeUnit.MINUTES))
-                    .as("the simulation has ended")
+            assertThat(process.waitFor(10, TimeUnit.MINUTES))
+                    .as("the simulation with %s %s has ended", options, List.of(arguments))
                     .isTrue();
             return Files.readString(output);
         } finally {
