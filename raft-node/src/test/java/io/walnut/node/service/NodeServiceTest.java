@@ -35,16 +35,19 @@ import io.walnut.wal.logs.command.Command;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -88,6 +91,7 @@ public class NodeServiceTest {
     private static final class CollectingSink implements ReadSink {
         final List<RecordPage> pages = new CopyOnWriteArrayList<>();
         private final Predicate<List<RecordPage>> enough;
+        boolean ready = true;
 
         CollectingSink(Predicate<List<RecordPage>> enough) {
             this.enough = enough;
@@ -95,7 +99,7 @@ public class NodeServiceTest {
 
         @Override
         public boolean isReady() {
-            return true;
+            return ready;
         }
 
         @Override
@@ -187,6 +191,36 @@ public class NodeServiceTest {
         CallContext narrow = callBy("narrow", OptionalLong.empty());
         assertThatThrownBy(() -> service.logs().find(narrow, "own/topic", Consistency.LOCAL))
                 .hasMessage(missing);
+    }
+
+    @Test
+    void anInterruptEndsAReadThatWaitsForItsClientAndATailThatWaitsForRecords() throws Exception {
+        append("one");
+        CollectingSink notReading = new CollectingSink(_ -> false);
+        notReading.ready = false;
+        CollectingSink atTheEnd = new CollectingSink(_ -> false);
+
+        assertThat(failureAfterInterrupt(() -> {
+                    service.reads().read(owner, from(0, Consistency.LOCAL), 0, 0, notReading);
+                    return null;
+                }))
+                .hasMessage("this node is stopping");
+        assertThat(failureAfterInterrupt(() -> {
+                    service.reads().tail(owner, from(1, Consistency.LOCAL), 0, atTheEnd);
+                    return null;
+                }))
+                .hasMessage("this node is stopping");
+    }
+
+    private static Throwable failureAfterInterrupt(Callable<?> call) throws Exception {
+        var task = new FutureTask<>(call);
+        Thread thread = Thread.ofPlatform().daemon().start(task);
+        while (thread.isAlive() && LockSupport.getBlocker(thread) == null) {
+            Thread.sleep(1);
+        }
+        thread.interrupt();
+        assertThat(thread.join(Duration.ofSeconds(30))).as("the call has ended").isTrue();
+        return task.exceptionNow();
     }
 
     @Test

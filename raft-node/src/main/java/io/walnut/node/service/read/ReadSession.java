@@ -182,6 +182,7 @@ final class ReadSession implements AutoCloseable {
                 waiter.sentAt(sentNanos);
                 // Checked last: the calls above may wait for a lock, which consumes the unpark of a cancellation.
                 if (!sink.isCancelled()) {
+                    failIfInterrupted();
                     waiter.await();
                 }
             }
@@ -234,14 +235,22 @@ final class ReadSession implements AutoCloseable {
     }
 
     /** Returns false if the client has cancelled the call. */
-    private boolean awaitReady() {
+    private boolean awaitReady() throws ServiceException {
         while (!sink.isReady()) {
             if (sink.isCancelled()) {
                 return false;
             }
+            failIfInterrupted();
             LockSupport.park(this);
         }
         return true;
+    }
+
+    /** An interrupted thread does not park, so a wait would become a busy loop. */
+    private static void failIfInterrupted() throws ServiceException {
+        if (Thread.currentThread().isInterrupted()) {
+            throw ServiceException.unavailable("this node is stopping");
+        }
     }
 
     /** Releases the segments of the current page. */
