@@ -128,7 +128,9 @@ class ManyPartitionsTest {
                 return admin.describeTopics(List.of("topic-0"))
                         .allTopicNames()
                         .get()
-                        .get("topic-0");
+                        .values()
+                        .iterator()
+                        .next();
             } catch (ExecutionException e) {
                 if (attempt == 30 || !(e.getCause() instanceof LeaderNotAvailableException)) {
                     throw e;

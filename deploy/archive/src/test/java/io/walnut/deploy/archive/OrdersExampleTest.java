@@ -55,7 +55,7 @@ class OrdersExampleTest {
                 Files.readString(outbox)
                         .replace(
                                 ", AppendCondition.idempotencyKey(row.id()));",
-                                "); if (row == rows.getFirst()) { java.util.concurrent.locks.LockSupport.parkNanos(500_000_000); }"));
+                                "); if (row == rows.get(0)) { java.util.concurrent.locks.LockSupport.parkNanos(500_000_000); }"));
 
         Result result = buildAndRun("none", 1.2, 20);
 
