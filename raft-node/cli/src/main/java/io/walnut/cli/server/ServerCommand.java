@@ -53,7 +53,10 @@ public final class ServerCommand implements Callable<Integer> {
     /** The process ends this long after {@code node.stop-delay}, even if the node has not stopped. Kubernetes and systemd wait for at least 10 s. */
     private static final Duration STOP_LIMIT = Duration.ofMillis(9_500);
 
-    /** How long a request to stop waits for the start to end. A longer recovery is abandoned, which is as safe as a crash. */
+    /**
+     * How long a request to stop waits for the start to end, before {@link #STOP_LIMIT} begins to count. A longer recovery is abandoned,
+     * which is as safe as a crash.
+     */
     private static final Duration START_WAIT = Duration.ofSeconds(5);
 
     private static final Logger LOG = LoggerFactory.getLogger(ServerCommand.class);
