@@ -326,6 +326,39 @@ class TieredBackupTest {
         assertThat(content(walnut, "orders")).isEqualTo(records);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aDeletedArchivedTopicWhoseEntriesAreGoneReturnsPartitionByPartition(boolean hasEarlierBackup)
+            throws Exception {
+        startWithAnOldRecord();
+        walnut.partitioned("events").create(2, LogSettings.KEEP_ALL.withKeepLocal(Duration.ofMillis(1)));
+        if (hasEarlierBackup) {
+            backUp();
+        }
+        List<List<String>> records = new ArrayList<>();
+        for (String partition : List.of("events/0", "events/1")) {
+            walnut.append(partition, randomRecord(900_000));
+            await("the partition is archived", () -> walnut.details(partition).archivedEndOffset() == 1);
+            records.add(content(walnut, partition));
+        }
+        walnut.partitioned("events").delete();
+        dropDeadEntries();
+        String index = backUp().get("index").asText();
+        String[] advice = {"2 of its deleted partitions", "'events/0'", "--deleted --to-index "};
+
+        assertThat(restoreLog(1, "events", "--as=again")).contains(advice).contains("--deleted --to-index " + index);
+        assertThat(restoreLog(1, "events", "--as=again", "--to-index", index)).contains(advice);
+        walnut.partitioned("events").create(1, LogSettings.KEEP_ALL);
+        backUp();
+        assertThat(restoreLog(1, "events", "--as=again")).contains("and a new one of that name");
+        assertThat(restoreLog(1, "events", "--as=again", "--deleted")).contains(advice);
+
+        for (int number = 0; number < 2; number++) {
+            restoreLog(0, "events/" + number, "--as=again/" + number, "--deleted", "--to-index", index);
+            assertThat(content(walnut, "again/" + number)).isEqualTo(records.get(number));
+        }
+    }
+
     @Test
     void aLogWhoseLastRecordsAreGoneIsRestoredOnlyOnRequest() throws Exception {
         startWithAnOldRecord();

@@ -59,7 +59,9 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
                 .of(log.name)
                 .filter(_ -> log.existsAt(index) || log.isRecoverableAt(index))
                 .orElse(null);
+        // A later state has the partitions of a topic that was deleted for good only as single logs.
         boolean whole = topic != null
+                && copy.index() == index
                 && index % 2 == 0
                 && !scene.group.store.hasDamage()
                 && model.logs().describe(topic.name()).isEmpty();

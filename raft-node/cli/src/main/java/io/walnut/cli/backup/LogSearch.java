@@ -1,6 +1,7 @@
 package io.walnut.cli.backup;
 
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.machine.DeletedLogs;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -8,16 +9,35 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /** Finds a state of the backups that has a log or topic. The caller closes that state. */
-record LogSearch(Archive archive, List<BackupId> ids, Restore restore, String log, boolean onlyDeleted, Path scratch) {
+final class LogSearch {
+    private final Archive archive;
+    private final List<BackupId> ids;
+    private final Restore restore;
+    private final String log;
+    private final boolean onlyDeleted;
+    private final Path scratch;
+
+    /** What an error adds if the search has passed partitions of the topic that it cannot restore together. */
+    private String advice = "";
+
     /** Advances a state to a point at which the log exists, and returns whether it found such a point. */
     private interface Finder {
         boolean find(BackupState state) throws IOException, InterruptedException;
     }
 
+    LogSearch(Archive archive, List<BackupId> ids, Restore restore, String log, boolean onlyDeleted, Path scratch) {
+        this.archive = archive;
+        this.ids = ids;
+        this.restore = restore;
+        this.log = log;
+        this.onlyDeleted = onlyDeleted;
+        this.scratch = scratch;
+    }
+
     BackupState at(long index) throws IOException, InterruptedException {
         return open(index, state -> (!onlyDeleted && !state.logsOf(log).isEmpty()) || revealDeleted(state))
                 .orElseThrow(() -> new IOException("there was no " + wanted() + " at index " + index
-                        + "; check the name, or choose another point"));
+                        + "; check the name, or choose another point" + advice));
     }
 
     /**
@@ -33,7 +53,7 @@ record LogSearch(Archive archive, List<BackupId> ids, Restore restore, String lo
             }
         }
         throw new IOException("no backup has a " + wanted()
-                + "; check the name, or choose a point between two backups with --to-time");
+                + "; check the name, or choose a point between two backups with --to-time" + advice);
     }
 
     private String wanted() {
@@ -44,6 +64,7 @@ record LogSearch(Archive archive, List<BackupId> ids, Restore restore, String lo
         BackupState state = new BackupState(archive, scratch.resolve("state"));
         try {
             load(state, index);
+            noteDeletedPartitions(state, index);
             if (finder.find(state)) {
                 state.finish();
                 return Optional.of(state);
@@ -54,6 +75,15 @@ record LogSearch(Archive archive, List<BackupId> ids, Restore restore, String lo
         }
         state.close();
         return Optional.empty();
+    }
+
+    private void noteDeletedPartitions(BackupState state, long index) {
+        List<String> partitions = state.state().deletedLogs().unrecoverablePartitions(log);
+        if (advice.isEmpty() && !partitions.isEmpty()) {
+            advice = ". At index " + index + ", the backups have " + partitions.size()
+                    + " of its deleted partitions as single logs, such as '" + partitions.getFirst()
+                    + "'; restore each under a name of its own, with --deleted --to-index " + index;
+        }
     }
 
     private void load(BackupState state, long index) throws IOException, InterruptedException {
@@ -93,18 +123,19 @@ record LogSearch(Archive archive, List<BackupId> ids, Restore restore, String lo
         if (state.logsOf(log).isEmpty() || (onlyDeleted && !deletedLater)) {
             return revealDeleted(state);
         }
+        LogInfo found = state.logsOf(log).getFirst();
         // Producers often create a deleted log again, and the new one is rarely what the user wants back.
-        if (!deletedLater && state.state().deletedLogs().hasArchived(log)) {
+        DeletedLogs deleted = state.state().deletedLogs();
+        if (!deletedLater && (deleted.hasArchived(log) || deleted.hasArchived(found.name()))) {
             throw new IOException("the backup has a deleted log '" + log
                     + "' and a new one of that name; add --deleted for the first, or --to-index " + index
                     + " for the second");
         }
-        LogInfo found = state.logsOf(log).getFirst();
         if (next < ids.size() && !state.replayUntilDeleted(restore.read(next), found)) {
             throw new IOException("log '" + log + "' was deleted later than index " + state.index()
                     + ", but no backup has the entries in between, so its last records may be missing. Nothing was restored; to restore the log up to offset "
                     + state.state().logs().describe(found.id()).orElseThrow().endOffset() + ", add --to-index "
-                    + state.index());
+                    + state.index() + advice);
         }
         return true;
     }

@@ -279,6 +279,17 @@ public final class DeletedLogs {
         return !logs.isEmpty();
     }
 
+    /** Returns the sorted names {@code topic/NUMBER} of the logs that stay only for the sake of backups. They no longer form a topic. */
+    public List<String> unrecoverablePartitions(String topic) {
+        return logs.values().stream()
+                .map(LogState::name)
+                .filter(name -> LogName.partitionNumber(name) >= 0
+                        && LogName.parent(name).equals(topic))
+                .distinct()
+                .sorted(Comparator.comparingInt(LogName::partitionNumber))
+                .toList();
+    }
+
     /** Returns whether the state has a deleted log, partition or topic of this name. */
     public boolean has(String name) {
         return newest(name).isPresent();
