@@ -59,17 +59,21 @@ final class HeapKeys {
         return Stream.iterate(newest.get(key), Objects::nonNull, Entry::older).mapToLong(Entry::offset);
     }
 
-    /** Adds the records below an offset. Stops earlier at the deadline, or when there are {@link #maxKeys} entries. */
+    /**
+     * Adds the records below an offset. Stops earlier at the deadline, or when there are {@link #maxKeys} entries.
+     * After a failure, the next call continues behind the records that were added.
+     */
     void extend(RecordScan scan, long end, BooleanSupplier isLate) throws IOException {
         if (toOffset >= end) {
             return;
         }
         MessageDigest digest = KeyHash.newDigest();
-        toOffset = scan.visit(toOffset, end, (offset, record, appendedMs) -> {
+        long from = toOffset;
+        toOffset = scan.visit(from, end, (offset, record, appendedMs) -> {
             if (size == maxKeys()) {
                 return false;
             }
-            if (offset > toOffset && isLate.getAsBoolean()) {
+            if (offset > from && isLate.getAsBoolean()) {
                 return false;
             }
             ByteBuffer key = record.key();
@@ -81,6 +85,7 @@ final class HeapKeys {
                 });
             }
             lastAppendMs = appendedMs;
+            toOffset = offset + 1;
             return true;
         });
     }

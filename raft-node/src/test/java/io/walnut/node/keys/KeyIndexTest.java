@@ -99,6 +99,10 @@ class KeyIndexTest {
                 batch.put(key(number), new byte[1]);
             }
         });
+        return item(producer, batch);
+    }
+
+    private static Command.AppendItem item(long producer, BatchWriter batch) {
         CRC32C crc = new CRC32C();
         crc.update(batch.bytes());
         return new Command.AppendItem(1, producer, 0, 0, batch.count(), (int) crc.getValue(), batch.bytes());
@@ -286,6 +290,25 @@ class KeyIndexTest {
                     .isEmpty();
             assertThat(index.newest(2, FirstAppend.recordKey(new KeyHash(0, 2048)), deadline()))
                     .isPresent();
+        }
+    }
+
+    @Test
+    void aHistoryHasEachOffsetOnceAfterAFailedRead() throws Exception {
+        apply(new Command.Upgrade(5));
+        apply(new Command.Configure(nowMs, "a", 1, false, Map.of(Setting.COMPACT_BY_KEY, 0L, Setting.INDEX_KEYS, 1L)));
+        for (int i = 0; i < 3; i++) { // each batch fills a page, so the scan fails after it has seen records
+            BatchWriter batch = new BatchWriter();
+            batch.put(key(0), new byte[1 << 20]);
+            apply(new Command.Append(nowMs++, List.of(item(0, batch))));
+        }
+        lost.add(wal.size() - 1L);
+        var search = new KeyIndex.Search(KeyHash.of(ByteBuffer.wrap(key(0))), 0, end(), false, 10);
+        try (KeyIndex index = open()) {
+            assertThatThrownBy(() -> index.offsets(1, search, deadline())).isInstanceOf(IOException.class);
+            lost.clear();
+
+            assertThat(index.offsets(1, search, deadline())).containsExactly(0L, 1L, 2L);
         }
     }
 
