@@ -57,7 +57,7 @@ final class RetryingCaller {
             notice.waitsFor(() -> "the answer of " + router.target() + " to '" + words(method) + "'");
         }
         try {
-            return retry(method, request, end, resolve, new NodeFailures(notice));
+            return retry(method, request, end, resolve, notice);
         } finally {
             notice.end();
         }
@@ -68,7 +68,8 @@ final class RetryingCaller {
             Q request,
             Deadline end,
             Function<WalnutException, @Nullable R> resolve,
-            NodeFailures failures) {
+            WaitNotice notice) {
+        var failures = new NodeFailures(notice);
         boolean ambiguous = false;
         RetrySchedule retries = new RetrySchedule(cluster);
         while (true) {
@@ -90,7 +91,11 @@ final class RetryingCaller {
                 throw ambiguous ? ClientErrors.unknown(words(method) + ": the client was closed", failures.last()) : e;
             } catch (AttemptException e) {
                 WalnutException last = e.failure;
+                boolean redirectedAtOnce = failures.last() == null && !e.leaderAddress.isEmpty();
                 failures.add(endpoint, last, e.leaderAddress);
+                if (redirectedAtOnce && cluster.expectsSlowAnswers()) {
+                    notice.end(); // the leader is meant to take its time
+                }
                 if (Thread.currentThread().isInterrupted()) {
                     throw interrupted(words(method), last.mayHaveBeenApplied() || ambiguous, last);
                 }

@@ -98,7 +98,8 @@ final class TopicRouting {
 
     private Cached load(Duration wait, int partitions) {
         Cached before = cached;
-        DescribeLogResponse answer = new RetryingCaller(cluster)
+        DescribeLogResponse answer = new RetryingCaller(
+                        cluster.withAttemptTimeout(cluster.attemptTimeout().plus(wait)))
                 .call(
                         LogServiceGrpc.getDescribeLogMethod(),
                         DescribeLogRequest.newBuilder()
