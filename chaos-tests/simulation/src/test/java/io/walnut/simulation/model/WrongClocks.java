@@ -16,12 +16,16 @@ public final class WrongClocks {
 
     private static final class Fault {
         final long errorMs;
+        /** How far the fault may put a stored time ahead. If a rewind is undone, the errors before and after it add up. */
+        final long aheadMs;
+
         boolean harmful;
         long endedMs = ModelRecord.NEVER;
         long endedIndex;
         long settledIndex = ModelRecord.NEVER;
 
-        Fault(long errorMs, boolean harmful) {
+        Fault(long errorMs, long aheadMs, boolean harmful) {
+            this.aheadMs = aheadMs;
             this.errorMs = errorMs;
             this.harmful = harmful;
         }
@@ -34,7 +38,12 @@ public final class WrongClocks {
     /** Notes a fault. It is outvoted if only one clock is wrong, and all members are connected. */
     public void goWrong(long errorMs, boolean outvoted) {
         boolean overlaps = faults.stream().anyMatch(Fault::lasts);
-        faults.add(new Fault(errorMs, !outvoted || Math.abs(errorMs) <= TOLERATED_MS));
+        long earlierMs = faults.stream()
+                .filter(fault -> fault.harmful && fault.settledIndex == ModelRecord.NEVER)
+                .mapToLong(fault -> Math.max(0, fault.errorMs))
+                .sum();
+        faults.add(
+                new Fault(errorMs, earlierMs + Math.max(0, errorMs), !outvoted || Math.abs(errorMs) <= TOLERATED_MS));
         if (overlaps) {
             loseMajority();
         }
@@ -56,7 +65,7 @@ public final class WrongClocks {
     void committed(long index, long nowMs) {
         for (Fault fault : faults) {
             if (!fault.lasts()
-                    && nowMs >= fault.endedMs + Math.max(0, fault.errorMs) + SETTLE_MS
+                    && nowMs >= fault.endedMs + fault.aheadMs + SETTLE_MS
                     && index >= fault.endedIndex + SETTLE_ENTRIES) {
                 // After a leap in time, the next entries can still have the timestamps from before it.
                 fault.settledIndex = Math.min(fault.settledIndex, index + SETTLE_ENTRIES);
@@ -86,7 +95,7 @@ public final class WrongClocks {
     /** Takes over the faults of a cluster whose first entries this one has. */
     void inherit(WrongClocks past, long entries, long nowMs) {
         for (Fault old : past.faults) {
-            var fault = new Fault(old.errorMs, old.harmful);
+            var fault = new Fault(old.errorMs, old.aheadMs, old.harmful);
             fault.endedMs = old.lasts() ? nowMs : old.endedMs;
             fault.endedIndex = old.lasts() ? entries : Math.min(old.endedIndex, entries);
             faults.add(fault);
