@@ -7,13 +7,16 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Random seeds find each planted bug. A rule's file names the promises that the bug breaks. */
+/** Random seeds find each planted bug. A bug's file names the rules of which one must be broken. */
 @Tag("slow")
 class SimulatedBugsTest {
     private static final Path BUGS = Path.of("src/test/resources/bugs");
@@ -21,11 +24,14 @@ class SimulatedBugsTest {
     private static final int MINUTES = 8;
 
     private static final String BREAKS = "# breaks:";
+    private static final String NO_SHRINKING = "-Dwalnut.shrink-runs=0";
+    private static final Pattern FAILURE = Pattern.compile("Seed (\\d+) of \\w+ breaks the rule \"(.*)\"\\. Its trace");
 
     static List<String> bugs() throws IOException {
+        List<String> prefixes = Splitter.on(',').splitToList(System.getProperty("walnut.bug", ""));
         try (Stream<Path> files = Files.list(BUGS)) {
             return files.map(file -> file.getFileName().toString())
-                    .filter(name -> name.startsWith(System.getProperty("walnut.bug", "")))
+                    .filter(name -> prefixes.stream().anyMatch(name::startsWith))
                     .sorted()
                     .toList();
         }
@@ -39,23 +45,35 @@ class SimulatedBugsTest {
                 .getCodeSource()
                 .getLocation()
                 .toURI());
-        String[] broken = Files.readAllLines(BUGS.resolve(bug)).stream()
+        List<String> listed = Files.readAllLines(BUGS.resolve(bug)).stream()
                 .filter(line -> line.startsWith(BREAKS))
                 .flatMap(line -> Splitter.on('|').trimResults().splitToStream(line.substring(BREAKS.length())))
-                .map(rule -> "{" + rule + "=1}")
-                .toArray(String[]::new);
-        String output = SimulationProcess.run(
-                directory,
-                List.of(
-                        "-javaagent:" + agent + "=script:" + BUGS.resolve(bug),
-                        "-Dwalnut.world=" + (bug.startsWith("repair-") ? "repair" : "product"),
-                        "-Dwalnut.first-failure=true",
-                        "-Dwalnut.shrink-runs=0"),
-                "" + MINUTES,
-                "" + System.currentTimeMillis());
-        output.lines()
-                .filter(line -> line.contains(" seeds from "))
-                .forEach(line -> System.out.println(bug + ": " + line));
-        assertThat(output).containsAnyOf(broken);
+                .toList();
+        String world = "-Dwalnut.world=" + (bug.startsWith("repair-") ? "repair" : "product");
+        List<String> options = List.of(
+                "-javaagent:" + agent + "=script:" + BUGS.resolve(bug),
+                world,
+                "-Dwalnut.first-failure=true",
+                NO_SHRINKING);
+        long endNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(MINUTES);
+        for (long seed = System.currentTimeMillis(); ; seed++) {
+            double minutes = Math.max(0, endNanos - System.nanoTime()) / 60e9;
+            String output = SimulationProcess.run(directory, options, "" + minutes, "" + seed);
+            output.lines()
+                    .filter(line -> line.contains(" seeds from "))
+                    .forEach(line -> System.out.println(bug + ": " + line));
+            Matcher failure = FAILURE.matcher(output);
+            assertThat(failure.find())
+                    .as("a seed breaks one of %s:%n%s", listed, output)
+                    .isTrue();
+            if (listed.contains(failure.group(2))) {
+                return;
+            }
+            // A bug can break further rules. The search goes on if the planted bug is what the seed has found.
+            seed = Long.parseLong(failure.group(1));
+            assertThat(SimulationProcess.run(directory, List.of(world, "-Dwalnut.seed=" + seed, NO_SHRINKING), "0"))
+                    .as("seed %d without the planted bug", seed)
+                    .contains("Passed, with the digest");
+        }
     }
 }
