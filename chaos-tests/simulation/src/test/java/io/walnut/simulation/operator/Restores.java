@@ -239,7 +239,15 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
         return log.existsAt(last)
                 || (log.namedIndex == log.createdIndex
                         && backups.made.keySet().stream().anyMatch(log::existsAt)
-                        && !mayRefuse(log.deletedIndex));
+                        && !mayRefuse(log.deletedIndex)
+                        && !isHiddenAtEndOfLine(log));
+    }
+
+    /** The search for a later log of that name would have to replay from one line of backups into another. */
+    private boolean isHiddenAtEndOfLine(ModelLog log) {
+        return backups.made.headMap(backups.made.lastKey()).entrySet().stream()
+                .anyMatch(backup -> backup.getValue().hidden().contains(log)
+                        && !backups.made.higherEntry(backup.getKey()).getValue().continues());
     }
 
     private void say(String predicate) {
