@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Random seeds find each planted bug. A bug's file names the rules of which one must be broken. */
 @Tag("slow")
 class SimulatedBugsTest {
-    private static final Path BUGS = Path.of("src/test/resources/bugs");
+    static final Path BUGS = Path.of("src/test/resources/bugs");
     /** Most bugs show within ten seeds, and the rarest in about one of forty. */
     private static final int MINUTES = 8;
 

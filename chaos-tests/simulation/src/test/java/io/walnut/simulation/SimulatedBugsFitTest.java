@@ -1,0 +1,30 @@
+package io.walnut.simulation;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
+import org.jboss.byteman.check.RuleCheck;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Byteman silently plants nothing if a rule no longer fits the code. */
+@Tag("full")
+class SimulatedBugsFitTest {
+    @ParameterizedTest
+    @MethodSource("io.walnut.simulation.SimulatedBugsTest#bugs")
+    void theRulesOfABugFitTheCode(String bug) {
+        var output = new ByteArrayOutputStream();
+        var check = new RuleCheck();
+        check.setPrintStream(new PrintStream(output, true, UTF_8));
+        assertThat(check.addRuleFile(SimulatedBugsTest.BUGS.resolve(bug).toString()))
+                .isTrue();
+        check.checkRules();
+
+        assertThat(check.getResult().hasError() || check.getResult().hasWarning())
+                .as(output.toString(UTF_8))
+                .isFalse();
+    }
+}
