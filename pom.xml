@@ -32,7 +32,7 @@
 
   <properties>
     <!-- The version of Walnut. A release sets it on the command line: CONTRIBUTING.md -->
-    <revision>0.5.0-SNAPSHOT</revision>
+    <revision>0.6.0-SNAPSHOT</revision>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-21T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>25</maven.compiler.release>

@@ -18,7 +18,7 @@
   </licenses>
 
   <properties>
-    <revision>0.5.0-SNAPSHOT</revision>
+    <revision>0.6.0-SNAPSHOT</revision>
   </properties>
 
   <dependencyManagement>

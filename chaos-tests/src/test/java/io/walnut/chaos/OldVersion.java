@@ -7,21 +7,29 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** The previous release. It is built from the history, unless {@code walnut.old-checkout} names a build. */
-public final class OldVersion {
-    /** Release 0.4.0, whose build calls itself 0.4.0-SNAPSHOT. */
-    private static final String OLD = "8b35db3";
+/** An earlier release. It is built from the history, unless {@code walnut.old-checkouts} names a directory with its {@code release-COMMIT}. */
+public enum OldVersion {
+    RELEASE_0_4("0.4.0", "8b35db3"),
+    RELEASE_0_5("0.5.0", "19bc3761");
 
-    private OldVersion() {}
+    public static final OldVersion PREVIOUS = RELEASE_0_5;
+
+    private final String version;
+    private final String commit;
+
+    OldVersion(String version, String commit) {
+        this.version = version;
+        this.commit = commit;
+    }
 
     /** Returns the directory with its {@code lib/}. */
-    public static synchronized Path home() throws Exception {
-        Path checkout = Path.of(System.getProperty("walnut.old-checkout", "target/release-" + OLD))
+    public synchronized Path home() throws Exception {
+        Path checkout = Path.of(System.getProperty("walnut.old-checkouts", "target"), "release-" + commit)
                 .toAbsolutePath();
-        Path home = checkout.resolve("deploy/target/walnut-0.4.0-SNAPSHOT");
+        Path home = checkout.resolve("deploy/target/walnut-" + version + "-SNAPSHOT");
         if (!Files.exists(checkout)) {
             run("git", "clone", "--quiet", "--no-checkout", "..", checkout.toString());
-            run("git", "-C", checkout.toString(), "checkout", "--quiet", OLD);
+            run("git", "-C", checkout.toString(), "checkout", "--quiet", commit);
         }
         if (!Files.exists(home.resolve("lib"))) {
             run(checkout.resolve("walnut").toString(), "--version");

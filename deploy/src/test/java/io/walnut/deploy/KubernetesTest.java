@@ -76,13 +76,13 @@ class KubernetesTest {
         guide.set("image: {tag: previous}");
         guide.run("install");
         release.awaitReady(3);
-        assertThat(status()).contains("0.4.0-SNAPSHOT");
+        assertThat(status()).contains("0.5.0-SNAPSHOT");
         try (ServiceLoad load = load(Clients.WITH_TIMEOUTS)) {
             guide.useChartOf(CHECKOUT);
             upgrade("image: {tag: local}");
             System.out.println(release.kubectl("get", "pods"));
             load.awaitProgress("upgraded");
-            assertThat(status()).doesNotContain("0.4.0-SNAPSHOT").contains("machines: node");
+            assertThat(status()).doesNotContain("0.5.0-SNAPSHOT").contains("machines: node");
             assertStoredOnce(load);
         }
     }

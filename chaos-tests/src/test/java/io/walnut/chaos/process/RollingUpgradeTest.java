@@ -86,7 +86,7 @@ class RollingUpgradeTest {
                         .rest()
                         .with("snapshot.every", "5s")
                         .with("index.heap-batches", "100"));
-        try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.home());
+        try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.PREVIOUS.home());
                 Walnut walnut = LogContent.connect(cluster)) {
             versions.startAll();
             cluster.awaitReady(LocalCluster.START_TIMEOUT);
@@ -95,10 +95,10 @@ class RollingUpgradeTest {
             assertThat(upgradeCommand(cluster, "status").exitCode()).isZero();
             try (ProtocolsLoad load = new ProtocolsLoad(cluster, walnut)) {
                 roll(cluster, load::awaitMore, id -> upgrade(versions, id));
-                assertThat(upgradeCommand(cluster, "status").out()).contains("release 0.4.0 or later");
+                assertThat(upgradeCommand(cluster, "status").out()).contains("release 0.5.0 or later");
                 roll(cluster, load::awaitMore, id -> rollBack(versions, id));
                 roll(cluster, load::awaitMore, id -> upgrade(versions, id));
-                assertThat(upgradeCommand(cluster, "finalize").out()).contains("release 0.5.0 or later");
+                assertThat(upgradeCommand(cluster, "finalize").out()).contains("release 0.6.0 or later");
                 roll(cluster, load::awaitMore, cluster::start);
                 load.verify();
             }
@@ -111,7 +111,7 @@ class RollingUpgradeTest {
     void theSwitchStoresGrownTopicsWithTheirQueuesAndLeavesNumberedLogsAlone() throws Exception {
         LocalCluster cluster =
                 LocalCluster.create(directory, LogContent.steadyNodes().with("snapshot.every", "5s"));
-        try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.home());
+        try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.RELEASE_0_4.home());
                 Walnut walnut = LogContent.connect(cluster)) {
             versions.startAll();
             cluster.awaitReady(LocalCluster.START_TIMEOUT);
@@ -127,7 +127,7 @@ class RollingUpgradeTest {
                 String shown = upgradeCommand(cluster, "topics").out();
                 assertThat(shown).containsPattern("orders +topic +8 +ship").containsPattern("shards +topic");
 
-                assertThat(upgradeCommand(cluster, "finalize").out()).contains("release 0.5.0 or later");
+                assertThat(upgradeCommand(cluster, "finalize").out()).contains("release 0.6.0 or later");
 
                 assertThat(upgradeCommand(cluster, "topics").out()).isEqualTo(shown);
                 roll(cluster, load::growAndAwaitMore, cluster::start);
@@ -142,7 +142,7 @@ class RollingUpgradeTest {
     @Test
     void thePreviousReleaseNeitherOpensASwitchedDirectoryNorGetsEntries() throws Exception {
         LocalCluster cluster = LocalCluster.create(directory, LogContent.steadyNodes());
-        try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.home());
+        try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.PREVIOUS.home());
                 Walnut walnut = LogContent.connect(cluster)) {
             versions.nodes().forEach(versions::upgrade);
             versions.startAll();
@@ -155,7 +155,7 @@ class RollingUpgradeTest {
                 Await.await("the old program has ended", LocalCluster.START_TIMEOUT, () -> !cluster.running("n3"));
                 assertThat(node.outputFile())
                         .content()
-                        .contains("needs a release later than 0.4.0", "Refusing to start");
+                        .contains("needs a release later than 0.5.0", "Refusing to start");
 
                 MoreFiles.deleteRecursively(node.dataDirectory(), RecursiveDeleteOption.ALLOW_INSECURE);
                 versions.startAll();
@@ -163,7 +163,7 @@ class RollingUpgradeTest {
                         "the old program says what it needs",
                         LocalCluster.START_TIMEOUT,
                         () -> Files.readString(node.outputFile())
-                                .contains("upgrade that node to a release later than 0.4.0"));
+                                .contains("upgrade that node to a release later than 0.5.0"));
                 load.awaitMore(200);
                 assertThat(walnut.status(node.endpoint()).commitIndex()).isLessThanOrEqualTo(0);
 
@@ -190,7 +190,7 @@ class RollingUpgradeTest {
         LocalCluster cluster = LocalCluster.create(
                 directory,
                 LogContent.steadyNodes().with("wal.segment-size", "16MiB").with("snapshot.every", "2s"));
-        try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.home());
+        try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.PREVIOUS.home());
                 Walnut walnut = LogContent.connect(cluster)) {
             versions.startAll();
             walnut.createLog("from-the-old-release");

@@ -31,7 +31,7 @@ class UpgradeRunTest {
         LocalCluster local = LocalCluster.create(
                 directory.resolve("cluster"),
                 LocalCluster.Settings.ofNodes(3).kafka().with("snapshot.every", "5s"));
-        try (UpgradeCluster cluster = new UpgradeCluster(local, OldVersion.home())) {
+        try (UpgradeCluster cluster = new UpgradeCluster(local, OldVersion.PREVIOUS.home())) {
             var faults = Faults.named(List.of("upgrade", "kill-leader", "pause-leader"));
             CheckedRun.on(cluster, directory, SEED, SECONDS, faults, Duration.ofSeconds(10), workload);
             assertThat(cluster.old()).as("nodes that were not upgraded").isEmpty();
@@ -43,7 +43,7 @@ class UpgradeRunTest {
     void nothingIsLostWhileTheDisksOfTwoVersionsStall(int upgraded, @TempDir Path directory) throws Exception {
         LocalCluster local = LocalCluster.create(
                 directory.resolve("cluster"), LocalCluster.Settings.ofNodes(3).with("snapshot.every", "5s"));
-        try (UpgradeCluster cluster = new UpgradeCluster(local, OldVersion.home())) {
+        try (UpgradeCluster cluster = new UpgradeCluster(local, OldVersion.PREVIOUS.home())) {
             cluster.nodes().subList(0, upgraded).forEach(cluster::upgrade);
             Duration stall = Duration.ofMillis(400);
             List<Fault> faults = List.of(

@@ -131,7 +131,7 @@ public final class StateVersion {
     public static final int QUEUE_CONTROLS = 5;
 
     /** The first release that supports each version, from version 1 on. */
-    private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0");
+    private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0");
 
     private StateVersion() {}
 

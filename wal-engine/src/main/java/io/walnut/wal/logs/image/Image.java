@@ -103,7 +103,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Image {
     static final byte[] MAGIC = "WLOGS".getBytes(StandardCharsets.US_ASCII);
-    static final int VERSION = 6;
+    static final int VERSION = 7;
     static final int OLDEST_VERSION = 1;
 
     /** The version of the entries in a layer. If they change, the header must say which version each layer has. */
