@@ -130,6 +130,9 @@ public final class StateVersion {
     /** A queue may be paused and may hold back retention, and a job may wait for its due time. */
     public static final int QUEUE_CONTROLS = 5;
 
+    /** A restored topic cannot take the name of a partition, and no topic lacks a partition. */
+    public static final int WHOLE_TOPICS = 6;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0");
 

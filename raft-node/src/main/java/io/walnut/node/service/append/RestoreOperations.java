@@ -135,6 +135,7 @@ public final class RestoreOperations {
     }
 
     private void requireUnused(Target target) throws ServiceException {
+        requireNoPartition(target);
         List<String> names = new ArrayList<>(List.of(target.name));
         IntStream.range(0, replica.topics().partitions(target.name))
                 .forEach(number -> names.add(target.name + "/" + number));
@@ -144,6 +145,15 @@ public final class RestoreOperations {
             throw ServiceException.refused(
                     "'" + target.name
                             + "' is in use or already restored, and a restore overwrites nothing; choose another name with --as");
+        }
+    }
+
+    /** The state refuses this too, but only from {@link StateVersion#WHOLE_TOPICS} on, and only after all records have been copied. */
+    private void requireNoPartition(Target target) throws ServiceException {
+        if (target.partitions > 0 && replica.topics().of(target.name).isPresent()) {
+            throw ServiceException.refused(
+                    "'" + target.name + "' is a partition of '" + LogName.parent(target.name)
+                            + "', and a topic cannot replace a partition; choose another name with --as, or restore a single partition");
         }
     }
 
@@ -282,6 +292,7 @@ public final class RestoreOperations {
                 .isPresent()) {
             return; // an earlier attempt has done it
         }
+        requireNoPartition(target);
         var finish = new Command.FinishRestore(
                 new LogSeries(working(target).name(), firstLogId, target.logs()), target.name, target.partitions == 0);
         LogInfo _ = wait.forChange(call, guard.publish(call.caller(), series, () -> leader.change(finish)));

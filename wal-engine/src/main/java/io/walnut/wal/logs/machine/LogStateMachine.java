@@ -378,6 +378,9 @@ public final class LogStateMachine {
         if (version < StateVersion.STORED_TOPICS && to >= StateVersion.STORED_TOPICS) {
             topicCommands.adopt();
         }
+        if (version == StateVersion.WHOLE_RESTORES && to > version) {
+            topicCommands.completeAll();
+        }
         version = Math.max(version, (int) to);
         return Result.applied();
     }
@@ -407,12 +410,18 @@ public final class LogStateMachine {
 
     /** Returns a log with the next id. Readers do not find it before {@link #publish}. */
     LogState newLog(String name, long timestampMs) {
-        return new LogState(nextLogId++, LogsByName.bytes(name), advanceTime(timestampMs));
+        long _ = advanceTime(timestampMs);
+        return newLog(name);
+    }
+
+    /** Like {@link #newLog(String, long)}, at the present time of the logs. */
+    LogState newLog(String name) {
+        return new LogState(nextLogId++, LogsByName.bytes(name), lastTimestampMs);
     }
 
     /** Creates a log that is found only by the returned id. */
     long createInternalLog(String name) {
-        LogState log = new LogState(nextLogId++, LogsByName.bytes(name), lastTimestampMs);
+        LogState log = newLog(name);
         byId.create(log);
         return log.id;
     }

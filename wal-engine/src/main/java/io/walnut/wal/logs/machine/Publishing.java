@@ -3,6 +3,7 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
@@ -25,6 +26,15 @@ record Publishing(LogStateMachine state) {
         Optional<String> problem = LogName.problem(series.logName(Math.max(0, partitions - 1)));
         if (problem.isPresent()) {
             return Optional.of(LogStateMachine.rejected(Reason.INVALID_NAME, problem.get()));
+        }
+        LogState namesake = state.log(name);
+        if (partitions > 0
+                && replaces
+                && state.version() >= StateVersion.WHOLE_TOPICS
+                && namesake != null
+                && state.topics().firstOf(namesake) != null) {
+            return TopicCommands.refusal(
+                    "'" + name + "' is a partition, which a topic cannot replace; choose another name");
         }
         List<LogState> inTheWay = inTheWay(series);
         Optional<Result> taken = inTheWay.stream()

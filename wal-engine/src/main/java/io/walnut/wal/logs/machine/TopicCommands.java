@@ -12,9 +12,11 @@ import io.walnut.wal.logs.state.LogState;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,10 +39,48 @@ final class TopicCommands {
                 String name = LogName.parent(first.name());
                 store(first, topics.guess.atSwitch(name, first));
                 if (!first.topic().queues().isEmpty()) {
-                    topics.partitionsOf(first).forEach(log -> addCursors(first, log));
+                    partitionsOf(first).forEach(log -> addCursors(first, log));
                 }
             }
         });
+    }
+
+    /** Gives every topic all its partitions. Runs once, just before the version rises to {@link StateVersion#WHOLE_TOPICS}. */
+    void completeAll() {
+        state.byId.inOrder().forEachRemaining(first -> {
+            if (first.topic().partitions() > 1) {
+                List<LogState> _ = partitionsOf(first);
+            }
+        });
+    }
+
+    /**
+     * Returns the partitions of a stored topic, after creating those that it lacks. In version 5, a restored topic can replace an empty
+     * partition. Release 0.5.0 then throws here, so no member has another result.
+     */
+    private List<LogState> partitionsOf(LogState first) {
+        String name = LogName.parent(first.name());
+        List<LogState> partitions = IntStream.range(0, first.topic().partitions())
+                .mapToObj(number -> state.log(name + "/" + number))
+                .filter(Objects::nonNull)
+                .toList();
+        if (partitions.size() == first.topic().partitions()) {
+            return partitions;
+        }
+        Map<Setting, Long> settings = settingsOfNew(first, partitions);
+        long epoch = first.topic().declared()
+                ? writerEpoch(partitions)
+                : first.topic().writerEpoch();
+        for (int number = 1; number < first.topic().partitions(); number++) {
+            if (state.log(name + "/" + number) == null) {
+                LogState log = state.newLog(name + "/" + number);
+                log.configure(settings);
+                equip(first, log, epoch);
+                state.publish(log);
+                wakeReaders(log);
+            }
+        }
+        return partitionsOf(first);
     }
 
     void store(LogState first, TopicState topic) {
@@ -90,7 +130,7 @@ final class TopicCommands {
         if (first == null || !first.topic().declared()) {
             return asked;
         }
-        Map<Setting, Long> settings = settingsOfNew(first, topics.partitionsOf(first));
+        Map<Setting, Long> settings = settingsOfNew(first, partitionsOf(first));
         asked.forEach(
                 (setting, value) -> settings.merge(setting, value, (inherited, own) -> own == 0 ? inherited : own));
         return settings;
@@ -126,7 +166,7 @@ final class TopicCommands {
             return;
         }
         if (first.topic().declared()) {
-            equip(first, log, writerEpoch(topics.partitionsOf(first)));
+            equip(first, log, writerEpoch(partitionsOf(first)));
         } else {
             equip(first, log, first.topic().writerEpoch());
         }
@@ -267,7 +307,7 @@ final class TopicCommands {
     void appended(LogState log, long epoch) {
         LogState first = epoch == Command.NO_EPOCH ? null : topics.firstOf(log);
         if (first != null && first.topic().declared() && epoch > first.topic().writerEpoch()) {
-            Result _ = fence(topics.partitionsOf(first), epoch);
+            Result _ = fence(partitionsOf(first), epoch);
         }
     }
 

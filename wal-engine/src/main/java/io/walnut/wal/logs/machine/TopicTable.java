@@ -8,10 +8,8 @@ import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.state.LogState;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -79,14 +77,6 @@ public final class TopicTable {
     @Nullable
     LogState first(String name) {
         return state.log(name + "/0");
-    }
-
-    /** Returns the partitions of a stored topic. For the applying thread. */
-    List<LogState> partitionsOf(LogState first) {
-        String name = LogName.parent(first.name());
-        return IntStream.range(0, first.topic().partitions())
-                .mapToObj(number -> Objects.requireNonNull(state.log(name + "/" + number)))
-                .toList();
     }
 
     void checkInvariants(Violations violations, LogState log) {
