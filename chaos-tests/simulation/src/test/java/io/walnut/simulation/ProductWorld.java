@@ -104,7 +104,8 @@ public final class ProductWorld implements World {
         // Version 1 ignores began_at, so it would append the retry of an evicted producer again.
         int oldest = group.model.limits.maxProducers < 10_000 ? 2 : 1;
         int version = Math.min(
-                StateVersion.latest(), Scene.pick(random, List.of(oldest, 2, 3, 3, 3, 4, 4)) + 9 * random.nextInt(3));
+                StateVersion.latest(),
+                Scene.pick(random, List.of(oldest, 2, 3, 3, 3, 4, 4, 5)) + 9 * random.nextInt(3));
         if (version < StateVersion.latest()) {
             group.commit(1, scheduler.millis(), new Command.Upgrade(version).encode());
             group.commit(1, scheduler.millis(), new Command.Create(scheduler.millis(), "b").encode());

@@ -13,6 +13,9 @@ import static org.assertj.core.api.Assertions.contentOf;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.common.hash.Hashing;
+import io.walnut.client.AppendCondition;
+import io.walnut.client.Appended;
+import io.walnut.client.Appender;
 import io.walnut.client.DeletedLog;
 import io.walnut.client.Header;
 import io.walnut.client.Job;
@@ -188,6 +191,60 @@ class RestoreLogTest {
         run(0, "cluster", "hash", "--endpoints", cluster.endpoints());
         await("the audit log has the import", () -> audited().contains("FinishRestore"));
         assertThat(audited()).contains("state-again").doesNotContain("secret", "billing");
+    }
+
+    @Test
+    void aTopicIsNotRestoredOntoAPartition() throws Exception {
+        walnut.partitioned("source").create(1, LogSettings.KEEP_ALL);
+        walnut.partitioned("target").create(3, LogSettings.KEEP_ALL);
+        walnut.append("source/0", keyed("kept"));
+        backUp();
+
+        for (String partition : List.of("target/0", "target/1", "target/2")) {
+            assertThat(restore(1, "source", partition)).contains("is a partition of 'target'");
+        }
+        assertThat(walnut.list("target/")).hasSize(3);
+        restore(0, "source/0", "target/1");
+        assertThat(content(walnut, "target/1")).isEqualTo(content(walnut, "source/0"));
+    }
+
+    @Test
+    void aClientThatHasWrittenToALogAppendsToItUnderOtherNames() throws Exception {
+        walnut.createLog("payments");
+        walnut.append("payments", AppendCondition.idempotencyKey("1"), keyed("same"));
+        backUp();
+        restore(0, "payments", "payments-copy");
+        walnut.delete("payments");
+        walnut.undelete(walnut.listDeleted("payments").getFirst(), "payments-old");
+
+        for (String log : List.of("payments-copy", "payments-old")) {
+            assertThat(walnut.append(log, AppendCondition.idempotencyKey("2"), keyed("same")))
+                    .extracting(Appended::firstOffset, Appended::duplicate)
+                    .containsExactly(1L, false);
+            assertThat(walnut.append(log, AppendCondition.idempotencyKey("1"), keyed("same"))
+                            .duplicate())
+                    .isTrue();
+            assertThat(content(walnut, log)).hasSize(2);
+        }
+    }
+
+    @Test
+    void aNamedProducerOfANamesakeIsNotTakenForThatOfTheUndeletedLog() {
+        walnut.createLog("imports");
+        try (Appender old = walnut.resume("imports", "importer")) {
+            old.add(keyed("old"));
+        }
+        walnut.delete("imports");
+        DeletedLog deleted = walnut.listDeleted("imports").getFirst();
+        walnut.createLog("imports");
+        Appender running = walnut.resume("imports", "importer");
+        walnut.delete("imports");
+        walnut.undelete(deleted, "imports");
+
+        running.add(keyed("new"));
+
+        assertThatThrownBy(running::close).isInstanceOf(WalnutException.OutOfSequence.class);
+        assertThat(content(walnut, "imports")).hasSize(1);
     }
 
     @Test

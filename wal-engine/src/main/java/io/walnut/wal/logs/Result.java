@@ -116,7 +116,9 @@ public sealed interface Result {
         /** A topic would have a gap in its partition numbers, or more partitions than one of its queues supports. */
         TOPIC_CONFLICT(27),
         /** The idempotency key of a topic has come into use, or has expired, since the records were assigned to partitions. */
-        ROUTE_CHANGED(28);
+        ROUTE_CHANGED(28),
+        /** The batch may be a retry or a new one, because its log has returned. The leader decides this from the result of the command. */
+        AMBIGUOUS_SEQUENCE(29);
 
         private final int code;
 

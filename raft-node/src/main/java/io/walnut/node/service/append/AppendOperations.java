@@ -220,7 +220,7 @@ public final class AppendOperations {
                     call, leader.apply(new Command.Transaction(leader.nowMs(), List.of(item), List.of())));
             keys.noteOutcome(call, batch, item, result.outcomes().getFirst());
             return CompletableFuture.completedFuture(
-                    AppendReceipt.of(result.outcomes().getFirst(), item.logId(), replica));
+                    AppendReceipt.of(result.outcomes().getFirst(), item, replica));
         }
         long deadlineNanos = deadlineNanos(call);
         if (traced == null) {
@@ -350,7 +350,7 @@ public final class AppendOperations {
             // If a batch was aborted, another one has the reason, which is thrown here.
             if (!(outcome instanceof Result.NotAppended(Result.Rejection why)
                     && why.reason() == Result.Reason.ABORTED)) {
-                receipts.add(AppendReceipt.of(outcome, items.get(i).logId(), replica));
+                receipts.add(AppendReceipt.of(outcome, items.get(i), replica));
             }
         }
         for (int i = 0; i < batches.size(); i++) {
@@ -427,6 +427,9 @@ public final class AppendOperations {
             call.countAppend(metrics.load, batch.log(), batch.count(), batch.sizeBytes());
         }
         quotas.admit(call, uses);
+        for (Quotas.Use use : uses) { // a log may have got another name during the wait
+            LogInfo _ = lookup.atLeader(call, use.log().name(), use.log().id());
+        }
         return uses;
     }
 

@@ -4,6 +4,7 @@ import io.walnut.node.append.AppendRefusedException;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.security.AccessRefusedException;
+import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
 import java.io.Serial;
 import java.util.Optional;
@@ -370,6 +371,17 @@ public abstract sealed class ServiceException extends Exception {
         return new Rejected(rejection, 0, true);
     }
 
+    /** See {@code KnownProducers.isAmbiguous}. */
+    public static ServiceException ambiguousSequence(LogInfo log) {
+        return rejected(new Result.Rejection(
+                Result.Reason.AMBIGUOUS_SEQUENCE,
+                "log '" + log.name() + "' may have been undeleted or restored since this producer used that sequence,"
+                        + " so it cannot tell a retry from new records",
+                log.startOffset(),
+                log.endOffset(),
+                0));
+    }
+
     public static ServiceException offsetMismatch(Result.Rejection rejection, long writerEpoch) {
         return new Rejected(rejection, writerEpoch, false);
     }
@@ -379,6 +391,7 @@ public abstract sealed class ServiceException extends Exception {
         return switch (reason) {
             case LOG_SEALED -> "; append to another log";
             case OUT_OF_SEQUENCE -> "; append through a new appender";
+            case AMBIGUOUS_SEQUENCE -> "; send new records again, and look for repeated ones in the log";
             case OFFSET_MISMATCH -> "; read what has been appended since, and try again";
             case SERIES_CHANGED, STALE_LOOKUP, TOO_MANY_KEYS -> "; try again";
             case KEY_MISMATCH -> "; get the key, and try again";
@@ -418,7 +431,7 @@ public abstract sealed class ServiceException extends Exception {
             // ABORTED is never the reason: another batch of the same call was refused.
             case INVALID_NAME, MALFORMED, ABORTED, TOO_MANY_CURSORS, SETTINGS_CONFLICT, TOO_MANY_PRODUCERS ->
                 Code.INVALID_ARGUMENT;
-            case OUT_OF_SEQUENCE -> Code.OUT_OF_SEQUENCE;
+            case OUT_OF_SEQUENCE, AMBIGUOUS_SEQUENCE -> Code.OUT_OF_SEQUENCE;
             case FENCED -> Code.FENCED;
             case KEY_MISMATCH -> Code.KEY_MISMATCH;
             case IDEMPOTENCY_CONFLICT -> Code.IDEMPOTENCY_CONFLICT;

@@ -139,6 +139,11 @@ public final class LogCatalog {
         return replica.logs().writerEpoch(logId);
     }
 
+    /** See {@code Logs.isRenamed}. */
+    public boolean isRenamed(long logId) {
+        return replica.logs().isRenamed(logId);
+    }
+
     /** Returns what protocols have stored with a log, or with the topic whose partition 0 it is. */
     public LogAttributes attributes(long logId) {
         return replica.logs().attributes(logId);

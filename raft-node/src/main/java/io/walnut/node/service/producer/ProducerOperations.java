@@ -72,8 +72,12 @@ public final class ProducerOperations {
             }
             long beganAt = stamp.beganAt().orElse(0);
             ArgumentChecks.checkOffset(beganAt);
-            Command resolve = new Command.ResolveProducer(
-                    lookup.atLeader(call, log, Command.ANY_LOG).id(), stamp.producerId(), stamp.epoch(), beganAt);
+            LogInfo found = lookup.atLeader(call, log, Command.ANY_LOG);
+            if (replica.producers()
+                    .mayBeOfFormerName(found.id(), stamp.producerId(), stamp.epoch(), stamp.sequence())) {
+                throw ServiceException.ambiguousSequence(found);
+            }
+            Command resolve = new Command.ResolveProducer(found.id(), stamp.producerId(), stamp.epoch(), beganAt);
             return ((Result.Opened) wait.forChange(call, leader.apply(resolve))).appended();
         });
     }

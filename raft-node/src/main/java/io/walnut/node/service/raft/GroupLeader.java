@@ -161,7 +161,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
                 throw new CompletionException(ServiceException.unknownProducer(why));
             }
             try {
-                return AppendReceipt.of(outcome, batch.logId(), replica);
+                return AppendReceipt.of(outcome, batch, replica);
             } catch (ServiceException e) {
                 throw new CompletionException(e);
             }

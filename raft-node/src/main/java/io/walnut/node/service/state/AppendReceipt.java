@@ -2,6 +2,7 @@ package io.walnut.node.service.state;
 
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.command.Command.AppendItem;
 
 /**
  * The acknowledgement of a batch, which is durable on a majority.
@@ -11,8 +12,15 @@ import io.walnut.wal.logs.Result;
  */
 public record AppendReceipt(long firstOffset, long nextOffset, long timestampMs, boolean duplicate, long token) {
     /** Returns the receipt for a batch that this node has applied, or throws the reason why it was not appended. */
-    public static AppendReceipt of(Result.AppendOutcome outcome, long logId, LogReplica replica)
+    public static AppendReceipt of(Result.AppendOutcome outcome, AppendItem item, LogReplica replica)
             throws ServiceException {
+        long logId = item.logId();
+        if (replica.producers().isAmbiguous(item, outcome)) {
+            throw replica.find(logId)
+                    .map(ServiceException::ambiguousSequence)
+                    .orElseGet(() -> ServiceException.of(
+                            ServiceException.Code.OUTCOME_UNKNOWN, "the log was deleted during the append"));
+        }
         return switch (outcome) {
             case Result.Appended(long first, long next, long timestampMs, boolean duplicate) ->
                 new AppendReceipt(first, next, timestampMs, duplicate, replica.appliedIndex());

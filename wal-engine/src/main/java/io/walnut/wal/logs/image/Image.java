@@ -50,7 +50,8 @@ import org.jspecify.annotations.Nullable;
  * base 128:
  *
  * <pre>
- *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | rewinds | files | layers | entries i32 | entry ...
+ *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | from version 7: switch time i64
+ *  | rewinds | files | layers | entries i32 | entry ...
  *  | from version 4: ids v | transactional id ... | packs | length v | {@code KeyState}
  *  | from version 5: access entries v | (key u16 + UTF-8 | value u16 + UTF-8) ...
  *  | from version 6: backup marks v | (location i64 | index i64 | fingerprint i64 | keep until i64) ... | crc32c u32 over all before
@@ -62,7 +63,7 @@ import org.jspecify.annotations.Nullable;
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
  *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
  *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged, 16 queues, 32 topic, 64 superseded,
- *              128 soft-deleted, 256 key scopes, 512 imported state, 1024 indexes keys, 2048 pending marks
+ *              128 soft-deleted, 256 key scopes, 512 imported state, 1024 indexes keys, 2048 pending marks, 4096 returned
  *            | if deleted: since + 1 v
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
@@ -76,6 +77,7 @@ import org.jspecify.annotations.Nullable;
  *            | if key scopes are flagged: count v | log id v ...
  *            | if an imported state is flagged: length v | a log without batches
  *            | if pending marks are flagged: count v | (trim offset v | partition v | ranges as in the policy) ...
+ *            | if returned: offset v | original name u16 + UTF-8
  *  packs     see {@link ImagePacks}
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
@@ -131,7 +133,8 @@ public final class Image {
     static final int IMPORTED_STATE = 512;
     static final int INDEX_KEYS = 1024;
     static final int PENDING_MARKS = 2048;
-    static final int KNOWN_FURTHER_FLAGS = 2 * PENDING_MARKS - 1;
+    static final int RETURNED = 4096;
+    static final int KNOWN_FURTHER_FLAGS = 2 * RETURNED - 1;
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -144,17 +147,22 @@ public final class Image {
 
     private Image() {}
 
-    /** The fields of an image in front of the logs. */
+    /**
+     * The fields of an image in front of the logs.
+     *
+     * @param switchMs the stored time at which the state left version 5, or -1
+     */
     public record Header(
             int version,
             long nextLogId,
             long lastTimestampMs,
+            long switchMs,
             Rewinds rewinds,
             List<IndexFile> files,
             long filedLsn,
             List<IndexFile> layers) {
         Header withLayers(List<IndexFile> named) {
-            return new Header(version, nextLogId, lastTimestampMs, rewinds, files, filedLsn, named);
+            return new Header(version, nextLogId, lastTimestampMs, switchMs, rewinds, files, filedLsn, named);
         }
     }
 
@@ -191,6 +199,9 @@ public final class Image {
         out.writeByte(version);
         out.writeLong(header.nextLogId());
         out.writeLong(header.lastTimestampMs());
+        if (version > StateVersion.RETURNED_LOGS) {
+            out.writeLong(header.switchMs());
+        }
         if (version > 3) {
             out.writeInt(header.rewinds().steps().size());
             for (Rewinds.Step step : header.rewinds().steps()) {
@@ -299,6 +310,7 @@ public final class Image {
                 | (holds.isEmpty() ? 0 : HOLDS)
                 | (log.superseded().size() == 0 ? 0 : SUPERSEDED)
                 | (log.pendingMarks().list().isEmpty() ? 0 : PENDING_MARKS)
+                | (log.returnOffset() == 0 && log.originalName().isEmpty() ? 0 : RETURNED)
                 | (log.endWasHidden() ? END_WAS_HIDDEN : 0)
                 | (log.policy().indexKeys() ? INDEX_KEYS : 0)
                 | (log.keyScopes().isEmpty() ? 0 : KEY_SCOPES)
@@ -411,6 +423,10 @@ public final class Image {
                 putVarint(out, mark.partition());
                 putRanges(out, mark.offsets());
             }
+        }
+        if ((further & RETURNED) != 0) {
+            putVarint(out, log.returnOffset());
+            putText(out, log.originalName());
         }
     }
 

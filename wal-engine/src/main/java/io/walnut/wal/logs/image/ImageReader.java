@@ -202,9 +202,17 @@ public final class ImageReader {
     private static Header readHeader(ImageInput in, int version) throws IOException, MalformedException {
         long nextLogId = in.i64();
         long lastTimestampMs = in.i64();
+        long switchMs = version > StateVersion.RETURNED_LOGS ? in.i64() : -1;
         if (version < 4) {
             return new Header(
-                    Math.max(1, version - 1), nextLogId, lastTimestampMs, Rewinds.NONE, List.of(), 0, List.of());
+                    Math.max(1, version - 1),
+                    nextLogId,
+                    lastTimestampMs,
+                    switchMs,
+                    Rewinds.NONE,
+                    List.of(),
+                    0,
+                    List.of());
         }
         Rewinds rewinds = readRewinds(in);
         long filedLsn = in.i64();
@@ -224,7 +232,7 @@ public final class ImageReader {
             endLsn = file.toLsn;
             files.add(file);
         }
-        return new Header(version - 1, nextLogId, lastTimestampMs, rewinds, files, filedLsn, readLayers(in));
+        return new Header(version - 1, nextLogId, lastTimestampMs, switchMs, rewinds, files, filedLsn, readLayers(in));
     }
 
     private static List<IndexFile> readLayers(ImageInput in) throws IOException, MalformedException {
@@ -350,6 +358,10 @@ public final class ImageReader {
         readRecovery(in, log, further);
         for (long left = (further & Image.PENDING_MARKS) != 0 ? in.varint() : 0; left != 0; left--) {
             log.addPending(new PendingMarks.Mark(in.varint(), (int) in.varint(), readRanges(in)));
+        }
+        if ((further & Image.RETURNED) != 0) {
+            log.setReturnOffset(in.varint());
+            log.setOriginalName(new String(in.text(), StandardCharsets.UTF_8));
         }
         if ((further & Image.INDEX_KEYS) != 0) {
             log.restorePolicy(log.policy().with(Map.of(LogPolicy.Setting.INDEX_KEYS, 1L)), log.compaction());

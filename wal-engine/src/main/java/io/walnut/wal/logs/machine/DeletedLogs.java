@@ -109,7 +109,7 @@ public final class DeletedLogs {
             if (deletion.partitions() > 0) {
                 all.getFirst().setTopic(all.getFirst().topic().withSettings(changes));
             }
-            publishing.publish(all, undelete.name(), deletion.partitions());
+            publishing.publish(all, all.getFirst().name(), undelete.name(), deletion.partitions());
             return LogStateMachine.done(all.getFirst());
         });
     }

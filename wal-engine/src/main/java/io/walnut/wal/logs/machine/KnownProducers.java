@@ -3,7 +3,11 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.ProducerInfo;
 import io.walnut.wal.logs.ProducerPosition;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.ProducerState;
 import java.util.List;
 import java.util.Optional;
 
@@ -22,6 +26,55 @@ public final class KnownProducers {
                 ? Optional.empty()
                 : log.readProducers(producers -> Optional.ofNullable(producers.get(producerId))
                         .map(known -> new ProducerPosition(known.epoch, known.nextSequence)));
+    }
+
+    /**
+     * Returns whether an outcome cannot be trusted, because the log has compared the item's sequence with that of a batch from before an
+     * undelete or a restore. The item may be a retry of that batch, or a new one. Call this as soon as the item has been applied.
+     */
+    public boolean isAmbiguous(Command.AppendItem item, Result.AppendOutcome outcome) {
+        boolean compared = switch (outcome) {
+            case Result.Appended appended -> appended.duplicate();
+            case Result.NotAppended(Result.Rejection why) ->
+                why.reason() == Result.Reason.OUT_OF_SEQUENCE && item.sequence() < why.expected();
+        };
+        LogState log = compared && item.producerId() != 0 ? state.byId.stored(item.logId()) : null;
+        if (log == null) {
+            return false;
+        }
+        // Later batches of the same entry may have pushed the repeated one out of the producer's window.
+        if (outcome instanceof Result.Appended repeated && !hasIdempotencyKey(item.keys())) {
+            return precedesReturn(log, repeated.firstOffset(), repeated.timestampMs());
+        }
+        return batchAt(log, item.producerId(), item.producerEpoch(), item.sequence())
+                .filter(batch ->
+                        precedesReturn(log, batch.offset(), state.rewinds().visible(batch.timestampMs())))
+                .isPresent();
+    }
+
+    private static boolean hasIdempotencyKey(KeyChecks keys) {
+        return keys.idempotency() != null
+                || (keys.topic() != null && keys.topic().key() != null);
+    }
+
+    private boolean precedesReturn(LogState log, long offset, long appendedMs) {
+        return offset < log.returnOffset() || state.returned.mayHaveReturnedSince(log, appendedMs);
+    }
+
+    /** Returns whether the log may have got the record with this sequence under another name, so that it cannot resolve that record. */
+    public boolean mayBeOfFormerName(long logId, long producerId, int epoch, long sequence) {
+        LogState log = state.byId.get(logId);
+        return log != null
+                && batchAt(log, producerId, epoch, sequence)
+                        .filter(batch -> state.returned.mayHaveReturnedSince(
+                                log, state.rewinds().visible(batch.timestampMs())))
+                        .isPresent();
+    }
+
+    private static Optional<ProducerState.Accepted> batchAt(LogState log, long producerId, int epoch, long sequence) {
+        return log.readProducers(producers -> Optional.ofNullable(producers.get(producerId))
+                .filter(known -> known.epoch == epoch)
+                .map(known -> known.batchAt(sequence)));
     }
 
     /** Returns the producers that a log remembers, beginning with the one that was used least recently. */

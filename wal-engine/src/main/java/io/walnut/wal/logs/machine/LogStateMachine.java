@@ -113,6 +113,7 @@ public final class LogStateMachine {
     private final ArchiveIndex archive = new ArchiveIndex(this);
     private final DeletedLogs deleted = new DeletedLogs(this);
     private final RestoreCommands restores = new RestoreCommands(this);
+    final ReturnedLogs returned = new ReturnedLogs(this);
     private final BackupMarks backups = new BackupMarks();
     private final List<Listener> listeners = new CopyOnWriteArrayList<>();
     private final Violations violations = new Violations(LogStateMachine::report);
@@ -380,6 +381,7 @@ public final class LogStateMachine {
         }
         if (version == StateVersion.WHOLE_RESTORES && to > version) {
             topicCommands.completeAll();
+            returned.switched();
         }
         version = Math.max(version, (int) to);
         return Result.applied();
@@ -898,8 +900,15 @@ public final class LogStateMachine {
             throw new IllegalStateException("this state has no directory for its files");
         }
         IndexFiles pinned = pinFiles();
-        var header =
-                new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn, List.of());
+        var header = new Image.Header(
+                version,
+                nextLogId,
+                lastTimestampMs,
+                returned.switchMs(),
+                rewinds,
+                pinned.list,
+                pinned.endLsn,
+                List.of());
         var tables = new Image.Tables(
                 transactions.all(), archive.save(), keys.encode(), access.startingWith(""), backups.all());
         return images.capture(byId, header, pinned, batches().neededLsn(), tables);
@@ -942,6 +951,7 @@ public final class LogStateMachine {
         state.nextLogId = header.nextLogId();
         state.lastTimestampMs = header.lastTimestampMs();
         state.rewinds = header.rewinds();
+        state.returned.restore(header.switchMs());
         state.updateCatalogVersion();
         if (!state.lacksLayers) {
             state.checkLoaded();

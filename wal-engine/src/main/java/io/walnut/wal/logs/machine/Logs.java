@@ -113,6 +113,12 @@ public final class Logs implements LogSeries.Logs {
         return log == null ? Command.NO_EPOCH : log.writerEpoch();
     }
 
+    /** Returns whether a log, or the topic whose first log it is, has another name than at its creation. */
+    public boolean isRenamed(long logId) {
+        LogState log = state.byId.stored(logId);
+        return log != null && !log.originalName().isEmpty();
+    }
+
     /** Returns the policy of a log; none if the log does not exist. */
     public LogPolicy policy(long logId) {
         LogState log = state.byId.get(logId);

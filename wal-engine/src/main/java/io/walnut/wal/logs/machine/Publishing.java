@@ -59,9 +59,14 @@ record Publishing(LogStateMachine state) {
         return found;
     }
 
-    /** Publishes the logs under a name, which {@link #refuse} must have accepted. The logs must not be registered under any name. */
-    void publish(List<LogState> logs, String name, int partitions) {
+    /**
+     * Publishes the logs under a name, which {@link #refuse} must have accepted. The logs must not be registered under any name.
+     *
+     * @param formerName the name under which clients have known the first log
+     */
+    void publish(List<LogState> logs, String formerName, String name, int partitions) {
         var series = new LogSeries(name, Command.ANY_LOG, partitions);
+        state.returned.returned(logs, formerName, series.logName(0));
         List<LogState> replaced = inTheWay(series);
         LogState first = logs.getFirst();
         TopicState topic = first.topic();

@@ -104,7 +104,7 @@ record RestoreCommands(LogStateMachine state) {
                 log.setKeyScopes(Stream.concat(log.keyScopes().stream(), Stream.of(logs.getFirst().id))
                         .toList());
             }
-            publishing.publish(logs, finish.name(), partitions);
+            publishing.publish(logs, sources.getFirst().name(), finish.name(), partitions);
             return LogStateMachine.done(logs.getFirst());
         });
     }

@@ -123,6 +123,7 @@ public final class HeapMeter {
                             + (log.hasExtras()
                                     ? EXTRAS_BYTES
                                             + stringBytes(log.attributes())
+                                            + stringBytes(log.originalName())
                                             + topicBytes(log.topic())
                                             + recoveryBytes(log)
                                     : 0));

@@ -39,6 +39,7 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongUnaryOperator;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -81,6 +82,8 @@ public final class LogState extends BatchIndex {
         PendingMarks pendingMarks = PendingMarks.NONE;
         long writerEpoch;
         long deletedMs;
+        long returnOffset;
+        String originalName = "";
         String attributes = "";
         TopicState topic = TopicState.SINGLE;
         List<Long> keyScopes = List.of();
@@ -107,6 +110,8 @@ public final class LogState extends BatchIndex {
             own.pendingMarks = pendingMarks;
             own.writerEpoch = writerEpoch;
             own.deletedMs = deletedMs;
+            own.returnOffset = returnOffset;
+            own.originalName = originalName;
             own.keyScopes = keyScopes;
             own.importedState = importedState;
             own.deletion = deletion;
@@ -190,6 +195,13 @@ public final class LogState extends BatchIndex {
         Result result = action.apply(producers());
         pack();
         return result;
+    }
+
+    /** Forgets the producers as if they had been idle. See {@link Producers#forgetIdle}. */
+    public synchronized void forgetProducers(long nowMs, Predicate<ProducerState> kept) {
+        unpack();
+        producers().forgetIdle(Long.MAX_VALUE, nowMs, endOffset(), kept);
+        pack();
     }
 
     /** Reads the producers without changing or unpacking them. For any thread. */
@@ -559,6 +571,24 @@ public final class LogState extends BatchIndex {
         extras().deletion = deletion;
     }
 
+    /** Returns where the log ended when an undelete or a restore last returned it, or 0. */
+    public synchronized long returnOffset() {
+        return extras == null ? 0 : extras.returnOffset;
+    }
+
+    public synchronized void setReturnOffset(long offset) {
+        extras().returnOffset = offset;
+    }
+
+    /** Returns the name with which the log was created if it has another one now, and otherwise an empty string. */
+    public synchronized String originalName() {
+        return extras == null ? "" : extras.originalName;
+    }
+
+    public synchronized void setOriginalName(String name) {
+        extras().originalName = name;
+    }
+
     /** Appends a batch of a {@link Command.Import}, at or after the end. */
     public synchronized void importBatch(long lsn, int slot, AppendItem item, long timestampMs) {
         if (item.expectedOffset() > endOffset()) {
@@ -610,6 +640,8 @@ public final class LogState extends BatchIndex {
         own.importedState = NO_BYTES;
         own.deletion = null;
         own.deletedMs = 0;
+        own.returnOffset = 0;
+        own.originalName = "";
         own.transactions = null;
         own.cursors.changeQueues(queue -> queue.forget(own.compaction.removed()));
         own.cursors.endLeases();

@@ -16,7 +16,7 @@ public final class ProducerState {
     public static final int WINDOW = 32;
 
     /** A batch that was appended. */
-    record Accepted(long sequence, int count, long offset, long timestampMs) {}
+    public record Accepted(long sequence, int count, long offset, long timestampMs) {}
 
     /** Number of earlier epochs with appends that are remembered. */
     public static final int EPOCHS = 8;
@@ -124,6 +124,19 @@ public final class ProducerState {
     Accepted find(long sequence, int count) {
         for (Accepted batch : window) {
             if (batch.sequence == sequence && batch.count == count) {
+                return batch;
+            }
+        }
+        return null;
+    }
+
+    /**
+     * Returns the remembered batch that has the record with this sequence, or the oldest one if that is no longer remembered. Returns null if
+     * the sequence has not been used in this epoch.
+     */
+    public @Nullable Accepted batchAt(long sequence) {
+        for (Accepted batch : window) {
+            if (sequence < batch.sequence + batch.count) {
                 return batch;
             }
         }

@@ -27,6 +27,8 @@ final class ProduceErrors {
             return switch (rejected.reason) {
                 case UNKNOWN_TRANSACTION -> Errors.INVALID_PRODUCER_ID_MAPPING;
                 case TRANSACTION_STATE -> version >= 11 ? Errors.TRANSACTION_ABORTABLE : Errors.INVALID_TXN_STATE;
+                // After an error about the sequence, a client would renumber the batch, and so duplicate a retry.
+                case AMBIGUOUS_SEQUENCE -> Errors.POLICY_VIOLATION;
                 // Kafka's producers have no writer epoch, so a new producer epoch would not help.
                 case FENCED ->
                     catalog.find(log)

@@ -41,10 +41,12 @@ public final class Topics {
     public Topics(NodeService service, NodeConfig config) {
         this.logs = service.catalog();
         this.defaultMaxBytes = config.limits().batchBytes();
-        // Kafka's tools take an id that begins with '-' for an option. Without the highest bit, no id does.
-        this.clusterBits = UUID.nameUUIDFromBytes(config.clusterId().getBytes(StandardCharsets.UTF_8))
-                        .getMostSignificantBits()
-                & Long.MAX_VALUE;
+        this.clusterBits = bitsOf(config.clusterId());
+    }
+
+    /** Kafka's tools take an id that begins with '-' for an option. Without the highest bit, no id does. */
+    private static long bitsOf(String text) {
+        return UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8)).getMostSignificantBits() & Long.MAX_VALUE;
     }
 
     /**
@@ -195,9 +197,9 @@ public final class Topics {
         return logs.find(log).isPresent();
     }
 
-    /** Returns the id of the topic whose partition 0 is this log. */
+    /** Returns the id of the topic whose partition 0 is this log. It changes with the name, because clients fail if one id has two names. */
     public Uuid id(LogInfo first) {
-        return new Uuid(clusterBits, first.id());
+        return new Uuid(logs.isRenamed(first.id()) ? clusterBits ^ bitsOf(first.name()) : clusterBits, first.id());
     }
 
     private static boolean isReserved(String name) {

@@ -24,8 +24,12 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import java.util.UUID;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.compress.Compression;
 import org.apache.kafka.common.message.ProduceRequestData;
 import org.apache.kafka.common.protocol.Errors;
@@ -119,6 +123,60 @@ class ProduceApiTest {
                 assertThat(produced(node).baseOffset()).isEqualTo(next++);
             }
         }
+    }
+
+    private void deleteAndUndeleteAs(String name) {
+        cluster.walnut().delete(topic);
+        cluster.walnut().undelete(cluster.walnut().listDeleted(topic).getFirst(), name);
+    }
+
+    @Test
+    void aProducersFirstRecordToARenamedTopicIsStored() throws Exception {
+        String renamed = topic + "-old";
+        try (var producer = cluster.producer(Map.of())) {
+            producer.send(new ProducerRecord<>(topic, "same")).get();
+            deleteAndUndeleteAs(renamed);
+
+            assertThat(producer.send(new ProducerRecord<>(renamed, "same"))
+                            .get()
+                            .offset())
+                    .isEqualTo(1);
+        }
+        assertThat(cluster.walnut().describe(renamed).endOffset()).isEqualTo(2);
+    }
+
+    @Test
+    void aTopicHasAnotherIdUnderAnotherNameAndItsFirstOneUnderItsFirstName() throws Exception {
+        try (var admin = cluster.admin(Map.of())) {
+            Uuid first = idOf(admin, topic);
+            deleteAndUndeleteAs(topic + "-old");
+            assertThat(idOf(admin, topic + "-old")).isNotEqualTo(first);
+
+            cluster.walnut().delete(topic + "-old");
+            cluster.walnut()
+                    .undelete(cluster.walnut().listDeleted(topic + "-old").getFirst(), topic);
+            assertThat(idOf(admin, topic)).isEqualTo(first);
+        }
+    }
+
+    private static Uuid idOf(Admin admin, String name) throws Exception {
+        return Objects.requireNonNull(admin.describeTopics(List.of(name))
+                        .allTopicNames()
+                        .get()
+                        .get(name))
+                .topicId();
+    }
+
+    /** A client may begin its sequences again when a topic has been deleted. */
+    @Test
+    void aSequenceFromBeforeAnUndeleteIsNeitherAcknowledgedNorRenumbered() throws Exception {
+        assertThat(errorOf(stamped(0, 0))).isEqualTo(Errors.NONE);
+        deleteAndUndeleteAs(topic);
+
+        assertThat(errorOf(stamped(0, 0))).isEqualTo(Errors.POLICY_VIOLATION);
+        assertThat(produce(node, topic, stamped(0, 1)).baseOffset()).isEqualTo(1);
+        assertThat(produce(node, topic, stamped(0, 1)).baseOffset()).isEqualTo(1);
+        assertThat(produce(node, topic, stamped(1, 0)).baseOffset()).isEqualTo(2);
     }
 
     @Test

@@ -1,0 +1,152 @@
+package io.walnut.chaos.process;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.chaos.OldVersion;
+import io.walnut.chaos.cluster.UpgradeCluster;
+import io.walnut.cli.local.LocalCluster;
+import io.walnut.client.AppendCondition;
+import io.walnut.client.LogInfo;
+import io.walnut.client.LogSettings;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import io.walnut.testing.Await;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.errors.PolicyViolationException;
+import org.apache.kafka.common.serialization.StringSerializer;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Release 0.5.0 leaves a node in a bad condition, and this release takes it over. */
+@Tag("slow")
+@Timeout(value = 15, unit = TimeUnit.MINUTES)
+class EarlierFaultsTest {
+    @TempDir
+    Path directory;
+
+    private LocalCluster cluster;
+    private UpgradeCluster versions;
+    private Walnut walnut;
+
+    @BeforeEach
+    void startTheOldRelease() throws Exception {
+        cluster = LocalCluster.create(
+                directory.resolve("cluster"),
+                LocalCluster.Settings.ofNodes(1).kafka().rest().with("snapshot.every", "1s"));
+        versions = new UpgradeCluster(cluster, OldVersion.RELEASE_0_5.home());
+        walnut = LogContent.connect(cluster);
+        start();
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        walnut.close();
+        versions.close();
+    }
+
+    private void start() throws Exception {
+        versions.startAll();
+        cluster.awaitReady(LocalCluster.START_TIMEOUT);
+    }
+
+    private void upgrade() throws Exception {
+        cluster.stop();
+        versions.nodes().forEach(versions::upgrade);
+        start();
+    }
+
+    private void run(String... words) {
+        List<String> arguments = new ArrayList<>(List.of(words));
+        arguments.addAll(List.of("--endpoints", cluster.endpoints()));
+        Program.Ended ended = InlineProgram.run(arguments);
+        assertThat(ended.exitCode()).as("%s", ended).isZero();
+    }
+
+    private static Record record(String value) {
+        return Record.of(value.getBytes(UTF_8), value.getBytes(UTF_8));
+    }
+
+    @Test
+    void aNodeThatARestoreIntoAPartitionHasEndedStartsWithAllItsRecords() throws Exception {
+        walnut.partitioned("old").create(1, LogSettings.KEEP_ALL);
+        walnut.partitioned("orders").create(3, LogSettings.KEEP_ALL);
+        for (String log : List.of("old/0", "orders/0", "orders/2")) {
+            walnut.append(log, record(log));
+        }
+        String backups = directory.resolve("backups").toString();
+        run("backup", "create", backups);
+        run("backup", "restore-log", backups, "old", "--as", "orders/1");
+        appendToOrdersWithAnEpoch();
+        Await.await("the old release has ended", () -> !cluster.running("n1"));
+
+        upgrade();
+
+        assertThat(walnut.list("orders/")).extracting(LogInfo::name).contains("orders/0", "orders/1", "orders/2");
+        assertThat(LogContent.of(walnut, "orders/0")).startsWith("orders/0");
+        assertThat(LogContent.of(walnut, "orders/2")).startsWith("orders/2");
+        assertThat(LogContent.of(walnut, "orders/1/0")).containsExactly("old/0");
+        walnut.append("orders/1", AppendCondition.writerEpoch(1), record("b"));
+    }
+
+    /** Tries several keys, because some belong to the missing partition. */
+    private void appendToOrdersWithAnEpoch() throws Exception {
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            for (String key : List.of("a", "b", "c", "d")) {
+                var request = HttpRequest.newBuilder(URI.create(
+                                "http://127.0.0.1:" + cluster.restPort("n1") + "/v1/records/orders?key=" + key))
+                        .header("Walnut-Writer-Epoch", "1")
+                        .timeout(Duration.ofSeconds(20))
+                        .POST(HttpRequest.BodyPublishers.ofString(key));
+                var _ = http.sendAsync(request.build(), HttpResponse.BodyHandlers.discarding())
+                        .exceptionally(_ -> null)
+                        .join();
+            }
+        }
+    }
+
+    @ParameterizedTest(name = "finalized: {0}")
+    @ValueSource(booleans = {false, true})
+    void aLogThatTheOldReleaseHasRenamedDropsNoRecord(boolean finalized) throws Exception {
+        Map<String, Object> settings = Map.of("bootstrap.servers", cluster.kafkaEndpoints());
+        try (var kafka = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            walnut.createLog("a");
+            kafka.send(new ProducerRecord<>("a", "kafka")).get();
+            walnut.append("a", AppendCondition.idempotencyKey("1"), record("java"));
+            walnut.delete("a");
+            walnut.undelete(walnut.listDeleted("a").getFirst(), "b");
+            long renamed = walnut.status().commitIndex();
+            Await.await("a snapshot hides the rename", () -> walnut.status().snapshotIndex() >= renamed);
+
+            upgrade();
+            if (finalized) {
+                run("upgrade", "finalize");
+            }
+
+            walnut.append("b", AppendCondition.idempotencyKey("2"), record("java"));
+            assertThatThrownBy(
+                            () -> kafka.send(new ProducerRecord<>("b", "kafka")).get())
+                    .hasCauseInstanceOf(PolicyViolationException.class);
+            kafka.send(new ProducerRecord<>("b", "kafka")).get();
+        }
+        assertThat(LogContent.of(walnut, "b")).containsExactly("kafka", "java", "java", "kafka");
+    }
+}
