@@ -330,6 +330,7 @@ public final class Node implements AutoCloseable {
                 .withPlacement(new Placement(config.machine(), config.zone()))
                 .withListenPort(config.ports().peer())
                 .withElectionTimeout(config.electionTimeout())
+                .withSkipEntry(config.skipEntry())
                 .withMaxEntryBytes(
                         Math.max(config.limits().entryBytes(), config.largestBatchBytes()) + ENTRY_OVERHEAD_BYTES)
                 // Twice the limit of the batcher. The rest is for commands that create or change logs, which are small.

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,7 @@ import org.jspecify.annotations.Nullable;
  * @param eraseWithin time within which removed records leave the files and the archive; zero for no deadline
  * @param keepDeleted time for which a deletion can be undone
  * @param electionTimeout shortest time without a leader after which a node stands for election
+ * @param skipEntry the entry of the Raft log that the cluster is to skip, because applying it throws
  * @param finalizeAfter how long all members support a newer version of the state before the leader switches to it
  * @param catchUpBytes bytes per second for all readers that are far behind the end of their log; 0 for no limit
  * @param tierStore where archived records are stored; empty if tiered storage is off
@@ -57,6 +59,7 @@ public record NodeConfig(
         Append append,
         Snapshot snapshot,
         Duration electionTimeout,
+        OptionalLong skipEntry,
         Duration finalizeAfter,
         ClientQuota quota,
         long catchUpBytes,
@@ -186,6 +189,7 @@ public record NodeConfig(
                         get(values, Settings.HEAP_BATCHES),
                         get(values, Settings.SNAPSHOT_SEND_RATE)),
                 get(values, Settings.ELECTION_TIMEOUT),
+                get(values, Settings.SKIP_ENTRY),
                 get(values, Settings.FINALIZE_AFTER),
                 new ClientQuota(get(values, Settings.CLIENT_BYTES), get(values, Settings.CLIENT_REQUESTS)),
                 get(values, Settings.CATCH_UP_BYTES),

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.regex.Pattern;
@@ -150,6 +151,11 @@ final class Settings {
             "1d",
             zeroOrDuration(Duration.ofSeconds(1), Duration.ofDays(3650)),
             "time for which a deleted log or topic can be brought back; 0s for none");
+    static final Setting<OptionalLong> SKIP_ENTRY = new Setting<>(
+            "raft.skip-entry",
+            "none",
+            Settings::indexOrNone,
+            "entry that no member can apply, and that the cluster is to skip if it was never acknowledged");
     static final Setting<Duration> FINALIZE_AFTER = new Setting<>(
             "upgrade.finalize-after",
             "1d",
@@ -418,6 +424,7 @@ final class Settings {
             SNAPSHOT_SEND_RATE,
             HEAP_BATCHES,
             ELECTION_TIMEOUT,
+            SKIP_ENTRY,
             CLIENT_BYTES,
             CLIENT_REQUESTS,
             CATCH_UP_BYTES,
@@ -521,6 +528,18 @@ final class Settings {
             case "always" -> NodeConfig.Join.ALWAYS;
             default -> throw new IllegalArgumentException("expected never, unlisted or always");
         };
+    }
+
+    private static OptionalLong indexOrNone(String given) {
+        String text = given.strip();
+        if (text.equals("none")) {
+            return OptionalLong.empty();
+        }
+        if (!text.matches("[0-9]{1,18}")) {
+            throw new IllegalArgumentException(
+                    "expected the number of an entry, as in the node's last message, or none");
+        }
+        return OptionalLong.of(Long.parseLong(text));
     }
 
     private static boolean bool(String text) {

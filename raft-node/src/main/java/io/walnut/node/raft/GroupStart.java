@@ -15,6 +15,7 @@ import io.walnut.node.raft.health.TermAndRole;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.members.MembershipChanges;
+import io.walnut.node.raft.skip.EntrySkipping;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
 import io.walnut.node.raft.snapshot.UnfinishedTransfers;
@@ -38,6 +39,7 @@ import io.walnut.node.raft.vote.TakeoverMark;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.WalException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -78,6 +80,7 @@ final class GroupStart {
     private static final Logger LOG = LoggerFactory.getLogger(GroupStart.class);
 
     private static final Duration SECOND = Duration.ofSeconds(1);
+    private static final Duration SKIP_INTERVAL = Duration.ofMillis(100);
     private static final Duration IDLE_INTERVAL = Duration.ofMillis(250);
 
     final RaftOptions options;
@@ -87,6 +90,7 @@ final class GroupStart {
     final ScheduledThreadPoolExecutor timer;
     final Membership members;
     final GroupStorage storage;
+    final EntrySkipping skipping;
     final WalnutStateMachine stateMachine;
     final FreeSpaceMonitor freeSpace;
     final MemberHealth health;
@@ -118,7 +122,6 @@ final class GroupStart {
         SyncTimes syncs = new SyncTimes(options.walObserver(), System::nanoTime);
         this.storage = new GroupStorage(
                 state, directory, options.wal().withObserver(syncs), applied, this::checkAcknowledgedEntries);
-        this.stateMachine = new WalnutStateMachine(state, storage, applied, timer, watchdog::fail);
 
         this.lostEntries = new LostEntryDetector(directory);
         this.members = new Membership(
@@ -131,6 +134,8 @@ final class GroupStart {
                 new Membership.LocalHealth(
                         storage.maintenance()::damageFacts, storage.maintenance()::damagedPlaces, this::healthProblem),
                 watchdog::fail);
+        this.skipping = new EntrySkipping(options.skipEntry(), directory, members, state, watchdog::fail);
+        this.stateMachine = new WalnutStateMachine(state, storage, applied, skipping, timer, watchdog::fail);
 
         this.freeSpace = new FreeSpaceMonitor(
                 nodeId,
@@ -186,6 +191,7 @@ final class GroupStart {
         interceptors.addAll(members.interceptors());
         interceptors.add(ExpiryClock.answers(() -> Optional.ofNullable(clock)));
         interceptors.add(AccessFilePoll.answers(options.access()));
+        interceptors.add(skipping.answers());
         interceptors.add(new UnfinishedTransfers(storage.snapshots().getTmpDir().toPath()));
         SnapshotReceiver receiver = storage.snapshots().receiver();
         interceptors.add(PeerRequests.serve(SnapshotReceiver.REQUESTS, (_, request) -> receiver.answer(request)));
@@ -214,6 +220,7 @@ final class GroupStart {
         RaftServer.Division division = server.getDivision(groupId);
         created = division;
         members.attach(division);
+        skipping.attach(division);
         if (GroupKind.of(options.groupId()) == GroupKind.EMBEDDED) {
             startEmbedded(server, groupId);
         } else {
@@ -284,6 +291,8 @@ final class GroupStart {
             node.snapshots().sweep();
             snapshotTimer.check();
         });
+        new PeriodicTask("skip entries", () -> skipEntries(node, changes))
+                .scheduleInOwnThread(timer, Duration.ZERO, () -> skipping.isBusy() ? SKIP_INTERVAL : SECOND);
         every(SECOND, "check that the member is alive", () -> checkAlive(server, division));
         every(AccessFilePoll.EVERY, "compare the access files", () -> AccessFilePoll.ask(division, options.access()));
         every(SECOND, "measure the WAL", storage::measureWal);
@@ -309,6 +318,18 @@ final class GroupStart {
     private void lessOftenWhenIdle(Duration interval, MemberWatch watch, String action, Runnable task) {
         new PeriodicTask(action, task)
                 .scheduleInOwnThread(timer, interval, () -> watch.isIdle() ? IDLE_INTERVAL : interval);
+    }
+
+    /** The snapshot keeps a release that cannot skip entries from applying them after a rollback. */
+    private void skipEntries(RaftGroupNode node, MembershipChanges changes) {
+        skipping.step(changes);
+        if (node.latestSnapshot() < skipping.lastSkipped() && !skipping.isTentative()) {
+            try {
+                node.snapshots().takeSnapshot();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
     }
 
     private void checkAlive(RaftServer server, RaftServer.Division division) {

@@ -12,6 +12,7 @@ import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.members.MembershipChanges;
 import io.walnut.node.raft.repair.StorageMaintenance;
+import io.walnut.node.raft.skip.EntrySkipping;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.WalnutStateMachine;
 import io.walnut.node.raft.transport.FollowerFields;
@@ -54,6 +55,7 @@ public final class RaftGroupNode implements AutoCloseable {
     private final Leadership leadership;
     private final GroupSnapshots snapshots;
     private final WalnutStateMachine stateMachine;
+    private final EntrySkipping skipping;
     private final GroupStorage storage;
     private final ScheduledExecutorService timer;
     private final Watchdog watchdog;
@@ -78,6 +80,7 @@ public final class RaftGroupNode implements AutoCloseable {
             @Nullable IndexThread indexThread) {
         this.options = parts.options;
         this.stateMachine = parts.stateMachine;
+        this.skipping = parts.skipping;
         this.storage = parts.storage;
         this.timer = parts.timer;
         this.watchdog = parts.watchdog;
@@ -209,14 +212,20 @@ public final class RaftGroupNode implements AutoCloseable {
         Optional<String> stale =
                 info.getLeaderId() == null ? Optional.empty() : reads.stale().map(why -> "this node " + why);
         return Stream.concat(
-                        options.access().whyNotReady().or(membership::problem).or(health::missingEntries).stream(),
+                        options
+                                .access()
+                                .whyNotReady()
+                                .or(membership::problem)
+                                .or(skipping::problem)
+                                .or(health::missingEntries)
+                                .stream(),
                         health.slowDisk().or(() -> stale).stream())
                 .toList();
     }
 
     /** Whether this member leads and has applied everything of earlier terms, so that it accepts commands. */
     public boolean isReadyLeader() {
-        return division.getInfo().isLeaderReady();
+        return division.getInfo().isLeaderReady() && !skipping.isTentative();
     }
 
     /** Cheap enough for each append, unlike {@link #status}. */

@@ -12,6 +12,7 @@ import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.function.Consumer;
 
@@ -36,6 +37,7 @@ import java.util.function.Consumer;
  * @param peerCalls interceptors for the requests of other members, outermost first
  * @param listenPort the port that this member listens on; 0 means the port in its entry of {@code peers}
  * @param access decides who counts as a member
+ * @param skipEntry the entry that an operator wants the group to skip, because applying it throws
  * @param environment gives the member its time of day and its free space. Elections and heartbeats always run in real time
  */
 public record RaftOptions(
@@ -57,6 +59,7 @@ public record RaftOptions(
         AccessControl access,
         Seeds seeds,
         Placement placement,
+        OptionalLong skipEntry,
         Environment environment) {
 
     private static final int KIB = 1024;
@@ -153,6 +156,7 @@ public record RaftOptions(
                 AccessControl.plaintext(nodeId),
                 Seeds.NONE,
                 Placement.UNKNOWN,
+                OptionalLong.empty(),
                 Environment.system());
     }
 
@@ -229,6 +233,10 @@ public record RaftOptions(
         return with(draft -> draft.placement = newPlacement);
     }
 
+    public RaftOptions withSkipEntry(OptionalLong index) {
+        return with(draft -> draft.skipEntry = index);
+    }
+
     public RaftOptions withEnvironment(Environment newEnvironment) {
         return with(draft -> draft.environment = newEnvironment);
     }
@@ -255,6 +263,7 @@ public record RaftOptions(
                 draft.access,
                 draft.seeds,
                 draft.placement,
+                draft.skipEntry,
                 draft.environment);
     }
 
@@ -274,6 +283,7 @@ public record RaftOptions(
         private AccessControl access;
         private Seeds seeds;
         private Placement placement;
+        private OptionalLong skipEntry;
         private Environment environment;
 
         Draft(RaftOptions from) {
@@ -291,6 +301,7 @@ public record RaftOptions(
             access = from.access;
             seeds = from.seeds;
             placement = from.placement;
+            skipEntry = from.skipEntry;
             environment = from.environment;
         }
     }

@@ -17,6 +17,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -70,10 +71,14 @@ public final class LoopbackCluster implements AutoCloseable {
     }
 
     public RaftGroupNode start(String id) throws IOException {
-        RecordingState state = new RecordingState();
+        return start(id, new RecordingState(), OptionalLong.empty());
+    }
+
+    RaftGroupNode start(String id, RecordingState state, OptionalLong skipEntry) throws IOException {
         RaftOptions options = settings.apply(RaftOptions.of(id, GROUP, peers, directory(id))
                 .withBindHost("127.0.0.1")
                 .withElectionTimeout(peers.size() == 1 ? HASTY : STEADY)
+                .withSkipEntry(skipEntry)
                 .withMaxEntryBytes(1 << 20)
                 .withSegmentBytes(4 << 20));
         RaftGroupNode node = GroupStart.start(options, state, failure -> failures.put(id, failure));

@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.raft.state.ApplyFailedException;
 import io.walnut.node.raft.state.ReplicatedState;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -14,12 +15,35 @@ public final class RecordingState implements ReplicatedState {
     record Command(long lsn, String text) {}
 
     private final List<Command> commands = new ArrayList<>();
+    private final String failsAt;
+    private volatile int version = 1;
     private volatile long neededLsn;
     private volatile int appliedSinceLoad;
+
+    public RecordingState() {
+        this("");
+    }
+
+    /** @param failsAt the command that throws after it has been remembered */
+    RecordingState(String failsAt) {
+        this.failsAt = failsAt;
+    }
+
+    @Override
+    public int version() {
+        return version;
+    }
+
+    void setVersion(int version) {
+        this.version = version;
+    }
 
     @Override
     public synchronized ByteBuffer apply(long lsn, ByteBuffer command) {
         commands.add(new Command(lsn, StandardCharsets.UTF_8.decode(command).toString()));
+        if (commands.getLast().text.equals(failsAt)) {
+            throw new ApplyFailedException(lsn, "a text", new IllegalStateException("a planted bug"));
+        }
         appliedSinceLoad++;
         return ByteBuffer.allocate(Integer.BYTES).putInt(0, commands.size() - 1);
     }

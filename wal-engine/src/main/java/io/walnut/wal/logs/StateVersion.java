@@ -136,6 +136,9 @@ public final class StateVersion {
     /** A log stores where it ended when an undelete or a restore returned it. Under another name, it forgets its unnamed producers. */
     public static final int RETURNED_LOGS = 6;
 
+    /** Every member can skip an entry that the group has decided not to apply. */
+    public static final int SKIPPED_ENTRIES = 6;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0");
 

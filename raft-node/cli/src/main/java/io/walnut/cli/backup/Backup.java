@@ -8,6 +8,7 @@ import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.common.hash.Hashing;
 import io.walnut.node.objects.ObjectStore;
+import io.walnut.node.raft.members.SkippedEntries;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.logs.archive.Pack;
@@ -23,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Describes one backup. Stored as the line {@code walnut-backup VERSION SHA256} and the JSON that the hash covers.
  *
- * <p>{@code VERSION} is 4 if the backup has a {@link Replay}, 3 if it has {@link PackObjects}, 2 if it has index files or other packs,
+ * <p>{@code VERSION} is 5 if the backup has skipped entries, 4 if it has a {@link Replay}, 3 if it has {@link PackObjects}, 2 if it has index files or other packs,
  * and 1 otherwise. A program refuses a version that it does not know. The
  * fields of the JSON are the components of this record. The copies of index files are not backed up; a restored node writes them again.
  *
@@ -32,6 +33,7 @@ import org.jspecify.annotations.Nullable;
  * @param files the image, the segments in order, and the index files
  * @param packs the packs that are stored in blocks, oldest first
  * @param replay null before version 5 of the state, when older releases must be able to read the backup
+ * @param skipped the entries whose commands the cluster has not applied
  */
 record Backup(
         String id,
@@ -45,8 +47,11 @@ record Backup(
         List<StoredPack> packs,
 
         @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable WholePacks wholePacks,
-        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Replay replay) {
-    private static final int VERSION = 4;
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Replay replay,
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) @JsonSetter(nulls = Nulls.AS_EMPTY)
+        List<SkippedEntries.Range> skipped) {
+    private static final int VERSION = 5;
     private static final int MAX_JSON_BYTES = ObjectStore.MAX_BYTES - (2 << 20); // leaves room for encryption
     private static final Pattern FORM = Pattern.compile("(?s)walnut-backup ([1-9]\\d{0,8}) (\\S*)\n(.*)");
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -122,6 +127,7 @@ record Backup(
     Backup {
         files = List.copyOf(files);
         packs = List.copyOf(packs);
+        skipped = List.copyOf(skipped);
     }
 
     private static List<String> checkBlocks(List<String> blocks, String owner) {
@@ -142,7 +148,7 @@ record Backup(
     }
 
     Backup with(Replay points) {
-        return new Backup(id, cluster, history, node, completeMs, files, packs, wholePacks, points);
+        return new Backup(id, cluster, history, node, completeMs, files, packs, wholePacks, points, skipped);
     }
 
     List<Stored> segments() {
@@ -177,11 +183,18 @@ record Backup(
             throw new IOException("the description of this backup would have " + json.length() + " bytes, but only "
                     + MAX_JSON_BYTES + " can be read; the cluster is too large for 'walnut backup'");
         }
-        // Older programs can read version 1.
-        int version = replay != null
-                ? VERSION
-                : wholePacks != null ? 3 : packs.isEmpty() && files.stream().noneMatch(Backup::isIndexFile) ? 1 : 2;
-        return ("walnut-backup " + version + " " + Archive.hash(json.getBytes(UTF_8)) + "\n" + json).getBytes(UTF_8);
+        return ("walnut-backup " + version() + " " + Archive.hash(json.getBytes(UTF_8)) + "\n" + json).getBytes(UTF_8);
+    }
+
+    /** Returns the lowest version that can describe this backup, so that older programs can read it. */
+    private int version() {
+        if (!skipped.isEmpty()) {
+            return VERSION;
+        }
+        if (replay != null) {
+            return 4;
+        }
+        return wholePacks != null ? 3 : packs.isEmpty() && files.stream().noneMatch(Backup::isIndexFile) ? 1 : 2;
     }
 
     static Backup decode(BackupId id, byte[] bytes) throws IOException {

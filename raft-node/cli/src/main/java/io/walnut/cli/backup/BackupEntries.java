@@ -1,5 +1,6 @@
 package io.walnut.cli.backup;
 
+import io.walnut.node.raft.members.SkippedEntries;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.vote.DurableFiles;
@@ -61,10 +62,11 @@ final class BackupEntries implements AutoCloseable {
 
     /** Reads an entry that is to be applied. Fails unless the backup has all of it. */
     WalRecord read(Backup backup, long lsn) throws IOException, InterruptedException {
-        WalRecord entry = readStored(backup, lsn);
-        if (EntryTag.isReduced(entry.tag())) {
+        WalRecord stored = readStored(backup, lsn);
+        if (EntryTag.isReduced(stored.tag())) {
             throw missing(backup, lsn);
         }
+        WalRecord entry = new SkippedEntries(backup.skipped()).forReplay(stored);
         Optional<ByteBuffer> command = EntryBytes.command(entry.payload());
         // The state would pass over what it does not know.
         if (command.isPresent()

@@ -5,6 +5,7 @@ import io.walnut.node.grpc.admin.BackupSource;
 import io.walnut.node.grpc.admin.RemoteSnapshot;
 import io.walnut.node.objects.ObjectLock;
 import io.walnut.node.raft.members.HistoryId;
+import io.walnut.node.raft.members.SkippedEntries;
 import io.walnut.node.raft.snapshot.Parallel;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.node.raft.snapshot.SnapshotImage;
@@ -187,7 +188,8 @@ final class BackupRun implements AutoCloseable {
                     stored,
                     List.copyOf(packs.inBlocks.values()),
                     packs.whole(),
-                    null);
+                    null,
+                    SkippedEntries.in(image.configuration()).ranges());
             if (points != null) {
                 // If the previous backup's description is damaged, nothing can prove that the new backup continues it.
                 boolean followsDamaged = lastIndex

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -176,7 +177,8 @@ public final class ServerCommand implements Callable<Integer> {
      * acknowledged is durable.
      */
     private static void fail(Throwable cause) {
-        LOG.error("the node has failed; ending the process", cause);
+        silenceRatis(); // the member has logged the stack trace, and the last line is for the operator
+        LOG.error("the node has failed; ending the process: {}", Objects.requireNonNullElse(cause.getMessage(), cause));
         Runtime.getRuntime().halt(EXIT_FAILED);
     }
 }

@@ -202,7 +202,8 @@ class RestoreTest {
         archive.location()
                 .put(
                         Archive.BACKUPS + "/" + id,
-                        new Backup(id.toString(), "test", "", "n1", 0, files, List.of(), null, null).encode());
+                        new Backup(id.toString(), "test", "", "n1", 0, files, List.of(), null, null, List.of())
+                                .encode());
 
         return archive;
     }
@@ -211,7 +212,7 @@ class RestoreTest {
     @CsvSource({"00000000000000000000.seg, 1", "00000000000000000000-00000000000000000009-00000000000000a1.batches, 2"})
     void aBackupOfAnOlderStateHasTheOldestFormatThatHoldsIt(String file, int version) throws IOException {
         var files = List.of(new Backup.Stored(new SnapshotFile(file, 0, "0".repeat(64)), 0, 0, List.of()));
-        byte[] description = new Backup("", "test", "", "n1", 0, files, List.of(), null, null).encode();
+        byte[] description = new Backup("", "test", "", "n1", 0, files, List.of(), null, null, List.of()).encode();
         assertThat(new String(description, StandardCharsets.UTF_8)).startsWith("walnut-backup " + version + " ");
     }
 }

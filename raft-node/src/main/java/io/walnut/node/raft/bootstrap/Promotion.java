@@ -2,6 +2,7 @@ package io.walnut.node.raft.bootstrap;
 
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.members.HistoryId;
+import io.walnut.node.raft.members.SkippedEntries;
 import io.walnut.node.raft.repair.OfflineRepair;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
@@ -121,8 +122,16 @@ public final class Promotion {
             Optional<SnapshotImage> latest = snapshots.loadLatest(state);
             List<String> _ = OfflineRepair.repairIndex(state); // lost files stay, and the node reports them
             long last = wal.endLsn() - 1;
-            for (long lsn = latest.map(SnapshotImage::index).orElse(-1L) + 1; lsn < last; lsn++) {
-                Optional<ByteBuffer> command = EntryBytes.command(wal.read(lsn).payload());
+            long first = latest.map(SnapshotImage::index).orElse(-1L) + 1;
+            SkippedEntries skipped = SkippedEntries.NONE;
+            for (long lsn = first; lsn < last; lsn++) {
+                if (EntryTag.isConfiguration(wal.tag(lsn))) {
+                    skipped = SkippedEntries.in(wal.read(lsn).payload());
+                }
+            }
+            for (long lsn = first; lsn < last; lsn++) {
+                Optional<ByteBuffer> command =
+                        EntryBytes.command(skipped.forReplay(wal.read(lsn)).payload());
                 if (command.isPresent()) {
                     ByteBuffer _ = state.apply(lsn, command.get());
                 }

@@ -2,6 +2,7 @@ package io.walnut.node.raft.bootstrap;
 
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.members.Member;
+import io.walnut.node.raft.members.SkippedEntries;
 import io.walnut.node.raft.members.StoredMembers;
 import io.walnut.node.raft.repair.OfflineRepair;
 import io.walnut.node.raft.snapshot.SnapshotStore;
@@ -32,6 +33,7 @@ import java.util.OptionalLong;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.statemachine.SnapshotInfo;
 
 /** The latest snapshot of a stopped standby, and the entries that follow it. Not thread-safe. */
@@ -79,12 +81,16 @@ final class StandbyLog implements AutoCloseable {
 
     /** Returns this member according to its latest configuration. Empty if it has not received the entry that added it. */
     Optional<Member> self() throws IOException {
+        return configuration().flatMap(entry -> StoredMembers.find(entry, nodeId));
+    }
+
+    private Optional<LogEntryProto> configuration() throws IOException {
         for (long index = lastIndex(); index > snapshotIndex(); index--) {
             if (EntryTag.isConfiguration(wal.tag(index))) {
-                return StoredMembers.find(EntryBytes.decode(wal.read(index).payload()), nodeId);
+                return Optional.of(EntryBytes.decode(wal.read(index).payload()));
             }
         }
-        return snapshots.configuration().flatMap(entry -> StoredMembers.find(entry, nodeId));
+        return snapshots.configuration();
     }
 
     /**
@@ -106,8 +112,9 @@ final class StandbyLog implements AutoCloseable {
             throw noCopy("the index file " + lostFiles.getFirst());
         }
         Optional<PackId> confirmed = ConfirmedPack.read(group);
+        SkippedEntries skipped = configuration().map(SkippedEntries::in).orElse(SkippedEntries.NONE);
         for (long last = lastIndex(); member.index() < last; ) {
-            WalRecord entry = wal.read(member.index() + 1);
+            WalRecord entry = skipped.forReplay(wal.read(member.index() + 1));
             requireReplayable(entry);
             if (EntryBytes.command(entry.payload())
                                     .flatMap(PackCommands::decode)

@@ -22,13 +22,19 @@ import org.apache.ratis.server.RaftConfiguration;
  * @param solitary whether the group is known never to have had a second member
  */
 record MemberList(
-        long index, String history, long since, boolean solitary, List<Member> members, UpgradeSchedule upgrade) {
+        long index,
+        String history,
+        long since,
+        boolean solitary,
+        List<Member> members,
+        UpgradeSchedule upgrade,
+        SkippedEntries skipped) {
     MemberList {
         members = List.copyOf(members);
     }
 
     MemberList(long index, String history, long since, boolean solitary, List<Member> members) {
-        this(index, history, since, solitary, members, UpgradeSchedule.NONE);
+        this(index, history, since, solitary, members, UpgradeSchedule.NONE, SkippedEntries.NONE);
     }
 
     static MemberList of(RaftConfiguration configuration) {
@@ -54,7 +60,8 @@ record MemberList(
                 Long.parseLong(attributes.getOrDefault("since", "0")),
                 Boolean.parseBoolean(attributes.get("solitary")),
                 members,
-                UpgradeSchedule.decode(attributes.getOrDefault("upgrade", "")));
+                UpgradeSchedule.decode(attributes.getOrDefault("upgrade", "")),
+                SkippedEntries.decode(attributes.getOrDefault("skipped", "")));
     }
 
     private static Member.State learner(String state) {
@@ -86,6 +93,7 @@ record MemberList(
                                 "since=" + since,
                                 "solitary=" + solitary,
                                 "upgrade=" + upgrade.encode(),
+                                "skipped=" + skipped.encode(),
                                 "state=" + member.state().text(),
                                 "replaces=" + member.replaces(),
                                 "ordered=" + member.pinned()))
@@ -96,8 +104,8 @@ record MemberList(
     /** Returns this list as the content of a new entry. */
     MemberList at(long newIndex) {
         return history.isEmpty()
-                ? new MemberList(newIndex, UUID.randomUUID().toString(), newIndex, false, members, upgrade)
-                : new MemberList(newIndex, history, since, solitary && members.size() == 1, members, upgrade);
+                ? new MemberList(newIndex, UUID.randomUUID().toString(), newIndex, false, members, upgrade, skipped)
+                : new MemberList(newIndex, history, since, solitary && members.size() == 1, members, upgrade, skipped);
     }
 
     Optional<Member> find(String id) {
@@ -121,11 +129,15 @@ record MemberList(
     }
 
     MemberList withMembers(Stream<Member> changed) {
-        return new MemberList(index, history, since, solitary, changed.toList(), upgrade);
+        return new MemberList(index, history, since, solitary, changed.toList(), upgrade, skipped);
     }
 
     MemberList withUpgrade(UpgradeSchedule changed) {
-        return new MemberList(index, history, since, solitary, members, changed);
+        return new MemberList(index, history, since, solitary, members, changed, skipped);
+    }
+
+    MemberList skipping(SkippedEntries.Range range) {
+        return new MemberList(index, history, since, solitary, members, upgrade, skipped.with(range));
     }
 
     private Stream<Member> others(String id) {

@@ -140,6 +140,11 @@ public final class Membership {
         return view.own().history();
     }
 
+    /** Returns the skipped entries according to the latest configuration in this node's log. Cheap enough for each command. */
+    public SkippedEntries skipped() {
+        return view.own().skipped();
+    }
+
     // ---- what Ratis is built from
 
     /** Returns the members that count until the log names others. Ratis accepts only a list with this node, or an empty one. */

@@ -168,6 +168,14 @@ public final class MembershipChanges {
         append(now.withUpgrade(next));
     }
 
+    /** Stores that the group skips a range of entries. */
+    public void skip(SkippedEntries.Range range) throws SubmitException, InterruptedException {
+        MemberList now = committed();
+        if (now.skipped().find(range.first()).isEmpty()) {
+            append(now.skipping(range));
+        }
+    }
+
     /**
      * Returns the term of the entry before the latest configuration, or -1 if it was purged. Each term begins with a configuration, so
      * until a leader writes another one, this is the term of its predecessor.

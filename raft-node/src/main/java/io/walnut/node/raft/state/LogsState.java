@@ -3,8 +3,10 @@ package io.walnut.node.raft.state;
 import io.walnut.node.heap.HeapBudget;
 import io.walnut.wal.io.FileChannelStorage;
 import io.walnut.wal.logs.HeapUsage;
+import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.UnsupportedCommandException;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.PackCommands;
 import io.walnut.wal.logs.image.ImageCapture;
@@ -25,6 +27,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,6 +37,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     public static final String DIRECTORY = "index";
 
     private static final Logger LOG = LoggerFactory.getLogger(LogsState.class);
+    private static final int MAX_NAMED_LOGS = 10;
     private static final Duration LOAD_TIMEOUT = Duration.ofMinutes(10);
 
     private final List<LogStateMachine.Listener> listeners = new CopyOnWriteArrayList<>();
@@ -138,7 +142,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
      * Returns the current state. After a snapshot has been installed, this is another object. Blocks while it is being loaded: an
      * empty or partial state would tell readers and the cleaner that records are gone.
      *
-     * @throws IllegalStateException if loading has failed, which also stops the member
+     * @throws IllegalStateException if loading or a command has failed, which also stops the member
      */
     public LogStateMachine state() {
         CompletableFuture<LogStateMachine> current = latest;
@@ -149,7 +153,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
                             .orTimeout(LOAD_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
                             .join();
         } catch (CompletionException e) {
-            throw new IllegalStateException("the named logs were not loaded from the snapshot: " + e.getCause(), e);
+            throw new IllegalStateException("the named logs are not available: " + e.getCause(), e);
         }
     }
 
@@ -193,9 +197,39 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     @Override
     public ByteBuffer apply(long lsn, ByteBuffer command) {
         LogStateMachine state = state();
-        ByteBuffer result = state.apply(lsn, command).encode();
+        ByteBuffer result;
+        try {
+            result = state.apply(lsn, command).encode();
+        } catch (UnsupportedCommandException | OutOfMemoryError e) {
+            throw e; // skipping the command is no remedy for these
+        } catch (RuntimeException | Error e) {
+            var failure = new ApplyFailedException(lsn, describe(command, state), e);
+            latest = CompletableFuture.failedFuture(failure); // readers must not see half of a command
+            throw failure;
+        }
         checkHeap(state);
         return result;
+    }
+
+    /** Names the kind of a command and the logs to which it appends, so that an operator can find its sender. */
+    private static String describe(ByteBuffer encoded, LogStateMachine state) {
+        try {
+            Command command = Command.decode(encoded);
+            List<Command.AppendItem> items = switch (command) {
+                case Command.Append append -> append.items();
+                case Command.Transaction transaction -> transaction.items();
+                default -> List.of();
+            };
+            String logs = items.stream()
+                    .flatMap(item -> state.logs().describe(item.logId()).stream())
+                    .map(LogInfo::name)
+                    .distinct()
+                    .limit(MAX_NAMED_LOGS)
+                    .collect(Collectors.joining(", "));
+            return command.getClass().getSimpleName() + (logs.isEmpty() ? "" : " to " + logs);
+        } catch (MalformedException | RuntimeException e) {
+            return "an unknown command";
+        }
     }
 
     /** From now on, counts the state in the budget of the heap, and logs how much heap the node needs if the state outgrows this one. */

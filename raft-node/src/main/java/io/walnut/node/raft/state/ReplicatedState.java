@@ -19,6 +19,7 @@ public interface ReplicatedState {
      * {@code command} is borrowed for the duration of the call.
      *
      * @return the encoded result
+     * @throws ApplyFailedException if a bug has interrupted the command
      */
     ByteBuffer apply(long lsn, ByteBuffer command);
 

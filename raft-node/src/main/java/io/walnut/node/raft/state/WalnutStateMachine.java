@@ -2,7 +2,6 @@ package io.walnut.node.raft.state;
 
 import io.walnut.node.metrics.NodeEvents;
 import io.walnut.node.raft.state.StateStorage.SnapshotPoint;
-import io.walnut.wal.logs.UnsupportedCommandException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -48,6 +47,7 @@ public final class WalnutStateMachine extends BaseStateMachine
     private final ReplicatedState state;
     private final StateStorage storage;
     private final AppliedSignal applied;
+    private final SkipRule skipRule;
     private final ScheduledExecutorService timer;
     private final Consumer<Throwable> onLogFailed;
 
@@ -68,11 +68,13 @@ public final class WalnutStateMachine extends BaseStateMachine
             ReplicatedState state,
             StateStorage storage,
             AppliedSignal applied,
+            SkipRule skipRule,
             ScheduledExecutorService timer,
             Consumer<Throwable> onLogFailed) {
         this.state = state;
         this.storage = storage;
         this.applied = applied;
+        this.skipRule = skipRule;
         this.timer = timer;
         this.onLogFailed = onLogFailed;
     }
@@ -84,7 +86,12 @@ public final class WalnutStateMachine extends BaseStateMachine
         super.initialize(server, groupId, raftStorage);
         RaftServer.Division member = server.getDivision(groupId);
         division = member;
-        commitMarks = new CommitMarks(member, timer)::applied;
+        CommitMarks marks = new CommitMarks(member, timer);
+        commitMarks = index -> {
+            if (!skipRule.isTentative()) { // a mark proves that the entries before it were applied, or skipped for good
+                marks.applied(index);
+            }
+        };
         getLifeCycle()
                 .startAndTransition(
                         () -> storage.open(server, groupId, raftStorage, this::continueFrom), IOException.class);
@@ -108,6 +115,11 @@ public final class WalnutStateMachine extends BaseStateMachine
 
     private void continueFrom(SnapshotPoint snapshot) {
         configuration = snapshot.configuration();
+        try {
+            skipRule.loaded(LogEntryProto.parseFrom(configuration.duplicate()));
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot decode the configuration of the snapshot", e);
+        }
         setLastAppliedTermIndex(snapshot.last());
         bytesSinceSnapshot.set(0);
         applied.advance(snapshot.last().getIndex());
@@ -120,6 +132,16 @@ public final class WalnutStateMachine extends BaseStateMachine
     }
 
     // ---- commands
+
+    @Override
+    public TransactionContext startTransaction(RaftClientRequest request) throws IOException {
+        TransactionContext transaction = super.startTransaction(request);
+        return skipRule.isTentative() ? transaction.setException(skipping()) : transaction;
+    }
+
+    private static IOException skipping() {
+        return new IOException("this node is skipping entries that cannot be applied; try again");
+    }
 
     @Override
     public TransactionContext preAppendTransaction(TransactionContext transaction) {
@@ -152,9 +174,10 @@ public final class WalnutStateMachine extends BaseStateMachine
     @Override
     public boolean mayApply(ByteBuffer command) {
         RaftServer.Division member = division;
-        return state.mayApply(command)
-                || member == null
-                || member.getRaftConf().getPeer(getId(), RaftPeerRole.FOLLOWER) != null;
+        return !skipRule.holds(getLastAppliedTermIndex().getIndex() + 1)
+                && (state.mayApply(command)
+                        || member == null
+                        || member.getRaftConf().getPeer(getId(), RaftPeerRole.FOLLOWER) != null);
     }
 
     @Override
@@ -162,8 +185,11 @@ public final class WalnutStateMachine extends BaseStateMachine
         int size = command.remaining();
         ByteBuffer result;
         try {
-            result = state.apply(index, command);
-        } catch (UnsupportedCommandException e) {
+            result = skipRule.skips(index) ? ByteBuffer.allocate(0) : state.apply(index, command);
+        } catch (RuntimeException e) {
+            if (e instanceof ApplyFailedException) {
+                skipRule.failed(term, index);
+            }
             onLogFailed.accept(e); // otherwise the node would end with no more than "Ratis has closed the group"
             throw e;
         }
@@ -184,13 +210,18 @@ public final class WalnutStateMachine extends BaseStateMachine
 
     @Override
     public void notifyConfigurationChanged(long term, long index, RaftConfigurationProto change) {
-        configuration = LogEntryProto.newBuilder()
+        LogEntryProto entry = LogEntryProto.newBuilder()
                 .setTerm(term)
                 .setIndex(index)
                 .setConfigurationEntry(change)
-                .build()
-                .toByteString()
-                .asReadOnlyByteBuffer();
+                .build();
+        try {
+            skipRule.applied(entry);
+        } catch (IllegalStateException e) {
+            onLogFailed.accept(e);
+            throw e;
+        }
+        configuration = entry.toByteString().asReadOnlyByteBuffer();
         commitMarks.accept(index);
     }
 
@@ -213,6 +244,9 @@ public final class WalnutStateMachine extends BaseStateMachine
         TermIndex at = getLastAppliedTermIndex();
         if (at.getIndex() < 0) {
             return () -> RaftLog.INVALID_LOG_INDEX;
+        }
+        if (skipRule.isTentative()) {
+            throw skipping();
         }
         SnapshotPoint point = new SnapshotPoint(at, configuration);
         long bytes = bytesSinceSnapshot.get();

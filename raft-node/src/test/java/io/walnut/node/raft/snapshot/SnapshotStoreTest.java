@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import io.walnut.node.raft.GroupStorage;
 import io.walnut.node.raft.RecordingState;
 import io.walnut.node.raft.state.AppliedSignal;
+import io.walnut.node.raft.state.NoSkips;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.state.WalnutStateMachine;
 import io.walnut.wal.Batch;
@@ -252,7 +253,7 @@ class SnapshotStoreTest {
             GroupStorage storage = new GroupStorage(installed, directory, WalOptions.defaults(), applied, _ -> {});
             // The timer never gets a task, and so starts no thread.
             machine = new WalnutStateMachine(
-                    installed, storage, applied, Executors.newSingleThreadScheduledExecutor(), _ -> {});
+                    installed, storage, applied, new NoSkips(), Executors.newSingleThreadScheduledExecutor(), _ -> {});
             snapshots = storage.snapshots();
             snapshots.open();
             machine.getLifeCycle().transition(LifeCycle.State.STARTING);

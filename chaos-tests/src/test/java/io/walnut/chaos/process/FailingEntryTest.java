@@ -1,0 +1,130 @@
+package io.walnut.chaos.process;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.cli.local.LocalCluster;
+import io.walnut.cli.local.NodeLayout;
+import io.walnut.client.LogAppend;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.testing.Await;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jboss.byteman.agent.Main;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Follows the runbook for an entry that cannot be applied, with three processes that have a planted bug. */
+@Tag("process")
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+class FailingEntryTest {
+    /** Throws when the batches before it in the same command have been appended. */
+    private static final String BUG = """
+            RULE an append throws
+            CLASS io.walnut.wal.logs.state.LogState
+            METHOD append
+            IF $0.name().equals("fatal")
+            DO throw new IllegalStateException("planted")
+            ENDRULE
+            """;
+
+    @TempDir
+    Path directory;
+
+    @Test
+    void theClusterSkipsACommandThatThrowsHalfwayAndItsBackupsDoSoToo() throws Exception {
+        Path agent = Path.of(
+                Main.class.getProtectionDomain().getCodeSource().getLocation().toURI());
+        String bug = "\"-javaagent:" + agent + "=script:" + Files.writeString(directory.resolve("bug.btm"), BUG) + "\"";
+        try (LocalCluster cluster = LocalCluster.create(directory.resolve("cluster"), LogContent.steadyNodes());
+                Walnut walnut = LogContent.connect(cluster)) {
+            start(cluster, Map.of("JAVA_TOOL_OPTIONS", bug));
+            walnut.createLog("orders");
+            walnut.createLog("fatal");
+            walnut.append("orders", record("first"));
+            backup(cluster, "create");
+            String leader = LogContent.leader(walnut);
+            String down = leader.equals("n1") ? "n2" : "n1";
+            cluster.kill(down);
+            walnut.append("orders", record("second"));
+
+            try (Walnut sender = Walnut.builder()
+                    .endpoints(cluster.endpoints())
+                    .deadline(Duration.ofSeconds(10))
+                    .build()) {
+                assertThatThrownBy(() -> sender.appendAll(
+                                List.of(LogAppend.to("orders", record("half")), LogAppend.to("fatal", record("x")))))
+                        .isInstanceOf(WalnutException.class);
+            }
+            Await.await("the leader has ended", () -> !cluster.running(leader));
+            String entry = entryInLastWords(cluster.node(leader));
+
+            cluster.killAll();
+            Map<String, String> skip = Map.of("JAVA_TOOL_OPTIONS", bug, "WALNUT_RAFT_SKIP_ENTRY", entry);
+            for (NodeLayout node : cluster.nodes()) {
+                if (!node.id().equals(down)) {
+                    cluster.start(node.id(), skip);
+                }
+            }
+            assertThat(walnut.append("orders", record("third")).firstOffset()).isEqualTo(2);
+            cluster.start(down, skip);
+            cluster.awaitReady(LocalCluster.START_TIMEOUT);
+
+            List<String> acknowledged = List.of("first", "second", "third");
+            for (NodeLayout node : cluster.nodes()) {
+                assertThat(LogContent.at(walnut, node, "orders", 3)).isEqualTo(acknowledged);
+            }
+            assertThat(LogContent.commonHash(walnut)).isNotEmpty();
+
+            // This program lacks the bug, so a replay would apply the command unless it skips it.
+            long point = walnut.status().commitIndex();
+            walnut.append("orders", record("fourth"));
+            backup(cluster, "create");
+            backup(cluster, "restore-log", "orders", "--as", "copy", "--to-index", Long.toString(point));
+            assertThat(LogContent.of(walnut, "copy")).isEqualTo(acknowledged);
+        }
+    }
+
+    private static Record record(String value) {
+        return Record.of(value.getBytes(UTF_8));
+    }
+
+    private static void start(LocalCluster cluster, Map<String, String> environment) throws Exception {
+        for (NodeLayout node : cluster.nodes()) {
+            cluster.start(node.id(), environment);
+        }
+        cluster.awaitReady(LocalCluster.START_TIMEOUT);
+    }
+
+    private static String entryInLastWords(NodeLayout node) throws IOException {
+        String lastWords = Files.readAllLines(node.outputFile()).reversed().stream()
+                .filter(line -> line.contains("ending the process"))
+                .findFirst()
+                .orElseThrow();
+        assertThat(lastWords).contains("to orders, fatal", "'An entry cannot be applied' in docs/operate/runbooks.md");
+        Matcher entry = Pattern.compile("cannot apply entry (\\d+)").matcher(lastWords);
+        assertThat(entry.find()).isTrue();
+        return entry.group(1);
+    }
+
+    private void backup(LocalCluster cluster, String verb, String... more) {
+        List<String> arguments = new ArrayList<>(
+                List.of("backup", verb, directory.resolve("backups").toString(), "--endpoints", cluster.endpoints()));
+        arguments.addAll(List.of(more));
+        Program.Ended ended = InlineProgram.run(arguments);
+        assertThat(ended.exitCode()).as("%s", ended).isZero();
+    }
+}

@@ -1,0 +1,89 @@
+package io.walnut.node.raft.members;
+
+import io.walnut.node.raft.storage.EntryBytes;
+import io.walnut.wal.WalRecord;
+import io.walnut.wal.logs.command.Command;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
+import org.apache.ratis.server.raftlog.LogProtoUtils;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+
+/**
+ * The entries whose commands the group has decided not to apply. This is stored in the configuration entry, because a member knows the
+ * latest configuration in its log before it applies the entries in front of it. See ADR 54.
+ */
+public record SkippedEntries(List<Range> ranges) {
+    public static final SkippedEntries NONE = new SkippedEntries(List.of());
+
+    /** Changes nothing, in any version of the state. */
+    private static final Command NO_CHANGE = new Command.Upgrade(1);
+
+    /** The entries from {@code first} to {@code last}, inclusive. */
+    public record Range(long first, long last) {
+        @Override
+        public String toString() {
+            return first + "-" + last;
+        }
+    }
+
+    public SkippedEntries {
+        ranges = List.copyOf(ranges);
+    }
+
+    public static SkippedEntries in(LogEntryProto configuration) {
+        return configuration.hasConfigurationEntry()
+                ? MemberList.of(LogProtoUtils.toRaftConfiguration(configuration))
+                        .skipped()
+                : NONE;
+    }
+
+    /** Reads a serialized configuration entry, which may be empty. */
+    public static SkippedEntries in(ByteBuffer configuration) throws IOException {
+        return in(LogEntryProto.parseFrom(configuration.duplicate()));
+    }
+
+    /** Returns the range that includes an entry. */
+    public Optional<Range> find(long index) {
+        for (Range range : ranges) {
+            if (range.first <= index && index <= range.last) {
+                return Optional.of(range);
+            }
+        }
+        return Optional.empty();
+    }
+
+    /** Returns an entry as a replay outside the group must see it: if its command was skipped, it has one that changes nothing. */
+    public WalRecord forReplay(WalRecord entry) throws IOException {
+        if (find(entry.lsn()).isEmpty() || EntryBytes.command(entry.payload()).isEmpty()) {
+            return entry;
+        }
+        LogEntryProto replaced = EntryBytes.decode(entry.payload()).toBuilder()
+                .setStateMachineLogEntry(
+                        StateMachineLogEntryProto.newBuilder().setLogData(ByteString.copyFrom(NO_CHANGE.encode())))
+                .build();
+        return new WalRecord(entry.lsn(), entry.tag(), ByteBuffer.wrap(replaced.toByteArray()));
+    }
+
+    SkippedEntries with(Range added) {
+        return new SkippedEntries(
+                Stream.concat(ranges.stream(), Stream.of(added)).toList());
+    }
+
+    String encode() {
+        return ranges.stream().map(Range::toString).collect(Collectors.joining(","));
+    }
+
+    static SkippedEntries decode(String text) {
+        return new SkippedEntries(Stream.of(text.split(",", -1))
+                .map(range -> range.split("-", 2))
+                .filter(ends -> ends.length == 2)
+                .map(ends -> new Range(Long.parseLong(ends[0]), Long.parseLong(ends[1])))
+                .toList());
+    }
+}

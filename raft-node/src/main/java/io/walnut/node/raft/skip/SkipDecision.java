@@ -1,0 +1,54 @@
+package io.walnut.node.raft.skip;
+
+import io.walnut.node.raft.members.Member;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/**
+ * What a leader does with an entry that an operator wants to skip. Only a leader that has applied an entry acknowledges it or a later one.
+ * A later leader would have left a commit mark, so it remains to rule out the leader that wrote the entry.
+ */
+sealed interface SkipDecision {
+    record Skip() implements SkipDecision {}
+
+    /** The entry must not be skipped. */
+    record Apply(String reason) implements SkipDecision {}
+
+    /** The reports do not suffice yet. */
+    record Wait(String reason) implements SkipDecision {}
+
+    /**
+     * Decides from the members' reports.
+     *
+     * @param reports by the id of each member that has answered, including the leader
+     * @param allCanSkip whether the state's version rules out that a member runs a release that cannot skip entries
+     */
+    static SkipDecision of(List<Member> members, Map<String, EntryReport> reports, boolean allCanSkip) {
+        List<String> applied = ids(members, member -> reports.get(member.id()) == EntryReport.APPLIED);
+        if (!applied.isEmpty()) {
+            return new Apply("it has been applied, according to " + String.join(", ", applied)
+                    + ", so it may have been acknowledged");
+        }
+        boolean failedAtItsLeader = reports.containsValue(EntryReport.FAILED_AT_ITS_LEADER);
+        if (!failedAtItsLeader && !reports.containsValue(EntryReport.FAILED)) {
+            return new Apply("no member that answers has failed at it");
+        }
+        List<String> silent = ids(members, member -> !reports.containsKey(member.id()));
+        if (!allCanSkip && !silent.isEmpty()) {
+            return new Wait("the upgrade is not finalized, so every member must answer; start "
+                    + String.join(", ", silent) + " with release 0.6.0 or later");
+        }
+        List<String> unproven =
+                ids(members, member -> member.votes() && reports.get(member.id()) != EntryReport.FAILED);
+        if (failedAtItsLeader || unproven.isEmpty()) {
+            return new Skip();
+        }
+        return new Wait("the leader that wrote it has not reported the failure, so every voter must; let "
+                + String.join(", ", unproven) + " try it without raft.skip-entry, and then start again with that key");
+    }
+
+    private static List<String> ids(List<Member> members, Predicate<Member> condition) {
+        return members.stream().filter(condition).map(Member::id).toList();
+    }
+}
