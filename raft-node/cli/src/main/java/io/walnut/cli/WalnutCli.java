@@ -73,6 +73,10 @@ public final class WalnutCli {
     private WalnutCli() {}
 
     public static void main(String[] given) {
+        ArgumentEncoding.problem(given).ifPresent(problem -> {
+            System.err.println("walnut: " + problem);
+            System.exit(ExitCode.USAGE);
+        });
         String[] args = withHelpAsOption(given);
         prepare();
         String format = System.getenv().getOrDefault(LogLine.VARIABLE, "");
@@ -125,10 +129,12 @@ public final class WalnutCli {
         System.getProperties().putIfAbsent("jdk.httpclient.bufsize", Integer.toString(256 << 10));
     }
 
-    /** Turns {@code help COMMAND} and {@code version} into the options that do the same. */
+    /** Turns {@code help COMMAND} and {@code version} into the options that do the same. After {@code --}, they would be data. */
     static String[] withHelpAsOption(String... args) {
         return args.length > 0 && List.of("help", "version").contains(args[0])
-                ? Stream.concat(Stream.of(args).skip(1), Stream.of("--" + args[0]))
+                ? Stream.concat(
+                                Stream.of(args).skip(1).takeWhile(word -> !word.equals("--")),
+                                Stream.of("--" + args[0]))
                         .toArray(String[]::new)
                 : args;
     }
@@ -165,10 +171,7 @@ public final class WalnutCli {
             return commandLine(terminal, Entry::summary, List.of());
         }
         Entry named = args.length == 0 ? null : commands(terminal).get(args[0]);
-        CommandLine walnut = named == null ? commandLine(terminal) : RootCommand.with(terminal, named.create.get());
-        // An argument such as @file belongs to the program that 'queue work' or 'chaos run' runs.
-        return walnut.setExpandAtFiles(!command(args).equals("queue")
-                && !(command(args).equals("chaos") && List.of(args).contains("--")));
+        return named == null ? commandLine(terminal) : RootCommand.with(terminal, named.create.get());
     }
 
     private static Map<String, Entry> commands(Terminal terminal) {

@@ -70,6 +70,8 @@ class CommandTreeTest {
     void helpAndVersionAreOptions() {
         assertThat(WalnutCli.withHelpAsOption("help", "log", "ls")).containsExactly("log", "ls", "--help");
         assertThat(WalnutCli.withHelpAsOption("version")).containsExactly("--version");
+        assertThat(WalnutCli.withHelpAsOption("help", "queue", "work", "a", "b", "--", "job"))
+                .containsExactly("queue", "work", "a", "b", "--help");
         assertThat(WalnutCli.withHelpAsOption("read", "help")).containsExactly("read", "help");
     }
 

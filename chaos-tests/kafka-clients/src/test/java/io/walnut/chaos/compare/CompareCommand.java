@@ -56,6 +56,7 @@ public final class CompareCommand implements Callable<Integer> {
         System.setProperty("java.awt.headless", "true");
         System.setProperty("root.level", "ERROR"); // clients warn about each node that is still starting
         System.exit(new CommandLine(new CompareCommand())
+                .setExpandAtFiles(false)
                 .setExecutionExceptionHandler((failure, _, _) -> {
                     System.err.println("compare: " + failure.getMessage());
                     return 2;

@@ -33,7 +33,7 @@ public final class NameCompletion {
         String[] arguments = words.clone();
         arguments[words.length - 1] = PLACEHOLDER;
         collectErrors(program);
-        ParseResult parsed = program.setExpandAtFiles(false).parseArgs(arguments);
+        ParseResult parsed = program.parseArgs(arguments);
         String label = parsed.asCommandLineList().stream()
                 .flatMap(command -> command.getCommandSpec().args().stream())
                 .filter(argument -> argument.originalStringValues().contains(PLACEHOLDER))

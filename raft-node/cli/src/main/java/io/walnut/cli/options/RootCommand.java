@@ -16,7 +16,6 @@ import java.io.StringWriter;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.logging.Level;
@@ -68,6 +67,7 @@ public final class RootCommand implements Runnable {
         Examples.addTo(walnut);
         CommandList.addTo(walnut);
         walnut.setCaseInsensitiveEnumValuesAllowed(true);
+        ArgumentSyntax.install(walnut);
         UsageErrors.install(walnut);
         Terminal.CheckedOutput output = terminal.checkedOutput();
         walnut.setOut(new PrintWriter(new OutputStreamWriter(output, StandardCharsets.UTF_8), true));
@@ -129,8 +129,7 @@ public final class RootCommand implements Runnable {
     }
 
     private static boolean debug(ParseResult parsed) {
-        List<String> arguments = parsed.originalArgs();
-        return arguments.contains("--debug") || arguments.contains("-v");
+        return parsed.hasMatchedOption("--debug") || (parsed.hasSubcommand() && debug(parsed.subcommand()));
     }
 
     /** Returns the message for a failure. {@code client} is null if the command does not connect to a cluster. */

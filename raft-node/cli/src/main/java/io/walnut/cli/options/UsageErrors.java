@@ -2,11 +2,14 @@ package io.walnut.cli.options;
 
 import io.walnut.cli.output.Output;
 import io.walnut.text.Printable;
+import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.MissingParameterException;
+import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.TypeConversionException;
@@ -45,6 +48,7 @@ public final class UsageErrors {
         walnut.registerConverter(long.class, longs);
         walnut.registerConverter(Long.class, longs);
         walnut.registerConverter(Output.class, UsageErrors::output);
+        walnut.registerConverter(Path.class, UsageErrors::path);
     }
 
     /** The error of a command that was called without one of its subcommands. */
@@ -83,6 +87,13 @@ public final class UsageErrors {
                 .replaceAll("\\s*\\R\\s*", " ")
                 .replace("option option", "option")
                 .replaceAll("positional parameter at index \\S+ \\((\\w+)\\)", "$1");
+        if (wrong instanceof MissingParameterException missing
+                && missing.getMissing().stream().anyMatch(ArgSpec::isPositional)) {
+            text += wrong.getCommandLine().getUnmatchedArguments().stream()
+                    .findFirst()
+                    .map(word -> "; if '" + word + "' is a value and not an option, put -- before it")
+                    .orElse("");
+        }
         // The message follows "walnut: ", so it starts in lower case.
         return text.matches("[A-Z][a-z ].*") ? text.substring(0, 1).toLowerCase(Locale.ROOT) + text.substring(1) : text;
     }
@@ -128,6 +139,14 @@ public final class UsageErrors {
             throw new TypeConversionException("'" + text + "' is too small; expected 1 or more, or none");
         }
         return number;
+    }
+
+    /** Java takes an empty path for the working directory, but it usually comes from a variable that is not set. */
+    private static Path path(String text) {
+        if (text.isEmpty()) {
+            throw new TypeConversionException("the path is empty; for the working directory, write '.'");
+        }
+        return Path.of(text);
     }
 
     private static Output output(String text) {
