@@ -204,7 +204,9 @@ final class RunCommand implements Callable<Integer> {
             }
             return null;
         }
-        if (!spec.commandLine().getParseResult().originalArgs().contains("--")) {
+        List<String> words = spec.commandLine().getParseResult().expandedArgs();
+        if (!words.contains("--")
+                || !words.subList(words.indexOf("--") + 1, words.size()).equals(command)) {
             throw new ParameterException(
                     spec.commandLine(),
                     "found '" + command.getFirst() + "'; expected an option, or -- before your program");

@@ -108,6 +108,7 @@ class ProgramRunTest {
                 "--faults=kill,partition | cannot inject the fault 'partition'",
                 "--check=true | need a program",
                 "sh | -- before your program",
+                "sh -- x | -- before your program",
                 "-- ./no-such-program | cannot run './no-such-program'",
                 "--kill-every=0 -- sh | expected 1 or more seconds"
             })

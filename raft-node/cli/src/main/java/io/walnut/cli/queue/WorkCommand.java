@@ -23,8 +23,11 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParseResult;
 
 /** {@code walnut queue work LOG QUEUE -- COMMAND}. */
 @Command(
@@ -107,6 +110,7 @@ final class WorkCommand extends QueueSubcommand {
 
     @Override
     void run(Walnut walnut, JobQueue queue) throws IOException {
+        requireWholeCommand();
         var program = new Program(command, concurrency);
         // These mistakes are reported before a job is taken.
         try {
@@ -142,6 +146,30 @@ final class WorkCommand extends QueueSubcommand {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("interrupted");
+        }
+    }
+
+    /**
+     * Without {@code --} before the program, picocli takes the arguments that it knows, as the {@code -v} of {@code grep -v}. Scripts may have
+     * the other options after the program, so only the two that many programs share are refused.
+     */
+    private void requireWholeCommand() {
+        ParseResult parsed = client.spec.commandLine().getParseResult();
+        List<String> words = parsed.expandedArgs();
+        boolean lostDelimiter = words.contains("--") && words.size() - 1 - words.indexOf("--") < command.size();
+        Optional<String> lost = lostDelimiter
+                ? Optional.of("--")
+                : parsed.matchedArgs().stream()
+                        .dropWhile(argument -> !argument.equals(parsed.matchedPositional(2)))
+                        .filter(OptionSpec.class::isInstance)
+                        .map(option -> ((OptionSpec) option).shortestName())
+                        .filter(List.of("-v", "-o")::contains)
+                        .findFirst();
+        if (lost.isPresent()) {
+            throw new ParameterException(
+                    client.spec.commandLine(),
+                    "found '" + lost.get() + "' after the program, so it could belong to the program or to walnut;"
+                            + " put walnut's options first, then --, then the program and its arguments");
         }
     }
 

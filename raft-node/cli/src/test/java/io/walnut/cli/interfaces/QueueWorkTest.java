@@ -226,6 +226,23 @@ class QueueWorkTest {
         assertThat(run.out().lines()).containsExactlyInAnyOrder("a", "b");
     }
 
+    @ParameterizedTest
+    @CsvSource({"grep -v x, -v", "sort --output json, -o", "cat - -- x, --"})
+    void anArgumentOfTheProgramIsNotTakenForAnOption(String program, String argument) {
+        input("a");
+        AllPorts.Run run = ports.run("", "queue work %s %s --until-empty %s".formatted(log, log, program));
+        assertThat(run.code()).isEqualTo(2);
+        assertThat(run.err()).contains("found '" + argument + "' after the program");
+        assertThat(queue().describe().depth()).isEqualTo(1);
+    }
+
+    @Test
+    void theOptionsOfTheWorkerMayFollowAProgramWithoutDelimiter() {
+        input("a");
+        ports.cli("", "queue work -v %s %s cat --until-empty --result-log %s-results".formatted(log, log, log));
+        assertThat(results()).containsExactly("a");
+    }
+
     /** The first command outlasts the grace period. The second gets SIGTERM just before the worker, as can happen under systemd. */
     @Test
     void aStopCostsNoAttempt() throws Exception {
