@@ -89,14 +89,18 @@ public final class Fio {
         var command = new ArrayList<>(List.of(
                 "fio",
                 "--name=reference",
-                "--filename=" + directory.resolve(FILE),
+                "--filename=" + FILE,
                 "--size=" + FILE_MIB + "M",
                 "--direct=1",
                 "--overwrite=1",
                 "--output-format=terse",
                 "--terse-version=3"));
         command.addAll(List.of(options));
-        Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+        // The directory is not an argument, because fio splits a file name at colons and replaces variables in it.
+        Process process = new ProcessBuilder(command)
+                .directory(directory.toFile())
+                .redirectErrorStream(true)
+                .start();
         String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         if (!process.waitFor(1, TimeUnit.MINUTES) || process.exitValue() != 0) {
             process.destroyForcibly();
