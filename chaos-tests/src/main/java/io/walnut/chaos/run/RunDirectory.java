@@ -5,6 +5,7 @@ import static com.google.common.io.RecursiveDeleteOption.ALLOW_INSECURE;
 import com.google.common.io.MoreFiles;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.Outputs;
+import io.walnut.text.ShellWord;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
@@ -122,20 +123,16 @@ public record RunDirectory(Path path) {
 
     /** Writes the script that repeats the run, with {@code last} placed after any arguments that are passed to the script. */
     public void writeRepro(RunOptions options, List<String> last, String program, String build) throws IOException {
-        String rest = last.stream().map(word -> " " + quoted(word)).collect(Collectors.joining());
-        String arguments =
-                options.arguments().stream().map(RunDirectory::quoted).collect(Collectors.joining(" "));
+        String rest = last.stream().map(word -> " " + ShellWord.of(word)).collect(Collectors.joining());
+        String arguments = options.arguments().stream().map(ShellWord::of).collect(Collectors.joining(" "));
         Files.writeString(repro(), """
                 #!/bin/sh
                 # Repeats the run of this directory with the same seed and options. Arguments are added as further options.
                 # The run was made with walnut %s. Set WALNUT_PROGRAM to use another program.
-                exec "${WALNUT_PROGRAM:-%s}" %s "$@"%s
-                """.formatted(build, program, arguments, rest));
+                program=%s
+                exec "${WALNUT_PROGRAM:-$program}" %s "$@"%s
+                """.formatted(build, ShellWord.of(program), arguments, rest));
         Files.setPosixFilePermissions(repro(), PosixFilePermissions.fromString("rwxr-xr-x"));
-    }
-
-    private static String quoted(String word) {
-        return word.matches("[A-Za-z0-9_.,:=/-]+") ? word : "'" + word.replace("'", "'\\''") + "'";
     }
 
     /** Returns the regular files directly in this directory, sorted by name. */

@@ -3,6 +3,7 @@ package io.walnut.chaos.scorecard;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.walnut.text.ShellWord;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -40,8 +41,8 @@ record Ledger(List<JsonNode> runs, List<JsonNode> bugs, List<JsonNode> suites, L
      */
     static Ledger read(Path directory) throws IOException {
         if (!Files.isDirectory(directory)) {
-            throw new IOException(
-                    "no ledger in " + directory + "; 'walnut chaos run --ledger " + directory + "' creates one");
+            throw new IOException("no ledger in " + directory + "; to create one, run: walnut chaos run --ledger "
+                    + ShellWord.of(directory));
         }
         return new Ledger(
                 lines(directory.resolve(RUNS)),

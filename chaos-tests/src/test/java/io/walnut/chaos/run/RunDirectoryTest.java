@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -54,7 +55,9 @@ class RunDirectoryTest {
                 List.of("kill", "pause-leader"),
                 Duration.ofSeconds(70),
                 "a name");
-        directory.writeRepro(options, "echo", "1.0, commit abc");
+        Path program = Files.writeString(base.resolve("my $own} program"), "#!/bin/sh\necho \"$@\"\n");
+        Files.setPosixFilePermissions(program, PosixFilePermissions.fromString("rwx------"));
+        directory.writeRepro(options, program.toString(), "1.0, commit abc");
 
         assertThat(Files.isExecutable(directory.repro())).isTrue();
         Process process = new ProcessBuilder(directory.repro().toString(), "--out", "elsewhere")

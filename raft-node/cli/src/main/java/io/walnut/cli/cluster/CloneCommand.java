@@ -20,6 +20,7 @@ import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.security.OwnerOnly;
+import io.walnut.text.ShellWord;
 import io.walnut.wal.WalIoException;
 import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
@@ -179,7 +180,7 @@ public final class CloneCommand implements Callable<Integer> {
             result.put("index", snapshot.index());
             result.put("took_ms", (System.nanoTime() - begin) / 1_000_000);
             result.put("endpoints", cluster.stream().map(NodeLayout::endpoint).collect(Collectors.joining(",")));
-            result.put("start", "walnut up --dir " + directory);
+            result.put("start", "walnut up --dir " + ShellWord.of(directory));
             return result;
         } catch (IOException | InterruptedException | RuntimeException | Error e) {
             DurableFiles.deleteTree(directory);

@@ -12,6 +12,7 @@ import io.walnut.client.OffsetSelector;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.text.Printable;
+import io.walnut.text.ShellWord;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -202,8 +203,10 @@ public final class GroupCommand implements Runnable {
                 client.output.print(terminal, NewestLetters.COLUMNS, letters);
                 terminal.print("");
                 for (String log : group.summary().deadLetterLogs()) {
+                    String name = group.summary().name();
                     terminal.print("To replay the dead letters: walnut group replay "
-                            + group.summary().name() + " " + log);
+                            + (name.startsWith("-") || log.startsWith("-") ? "-- " : "")
+                            + ShellWord.of(name) + " " + log);
                 }
                 terminal.flush();
             }

@@ -3,6 +3,7 @@ package io.walnut.cli.local;
 import io.walnut.cli.credentials.CredentialOptions;
 import io.walnut.cli.options.UnitOptions;
 import io.walnut.pem.Pem;
+import io.walnut.text.ShellWord;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -217,13 +218,13 @@ public final class UpCommand implements Callable<Integer> {
         LocalCluster cluster = Files.isDirectory(directory.resolve("n1")) ? open(out) : create();
         cluster.requireFreePorts();
         cluster.detachNodes();
-        String program = System.getProperty("walnut.program", "walnut");
+        String program = ShellWord.of(System.getProperty("walnut.program", "walnut"));
         Map<String, String> notReady = startAndWait(
                 cluster,
                 err,
                 new Thread(() ->
-                        err.println("walnut: interrupted; the nodes that were started keep running; stop them with '"
-                                + program + " down --dir " + directory + "'")));
+                        err.println("walnut: interrupted; the nodes that were started keep running; stop them with: "
+                                + program + " down --dir " + ShellWord.of(directory))));
         for (NodeLayout node : cluster.nodes()) {
             if (!notReady.containsKey(node.id())) {
                 out.printf(
@@ -239,7 +240,7 @@ public final class UpCommand implements Callable<Integer> {
             printConsole(cluster.nodes().getFirst(), out);
             out.println("to see its state: " + status);
             out.println("to stop it: " + program + " down"
-                    + (directory.equals(Path.of(DEFAULT_DIRECTORY)) ? "" : " --dir " + directory));
+                    + (directory.equals(Path.of(DEFAULT_DIRECTORY)) ? "" : " --dir " + ShellWord.of(directory)));
             return 0;
         }
         out.flush();
@@ -281,7 +282,7 @@ public final class UpCommand implements Callable<Integer> {
         }
         if (running > ready) {
             return text + (running - ready)
-                    + " still starting and left running; run 'up' again to wait for them, or see '" + status + "'";
+                    + " still starting and left running; run 'up' again to wait for them, or see: " + status;
         }
         return text + "a majority, so the cluster works; correct the errors of the others and run 'up' again";
     }

@@ -10,6 +10,7 @@ import io.walnut.node.config.PeerConfig;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.text.Secrets;
+import io.walnut.text.ShellWord;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -177,7 +178,7 @@ public final class NewCluster {
         }
         out.println(first.dataDir() + " is now member " + first.nodeId() + " of cluster " + first.clusterId() + ".");
         out.println("Start each member on its machine with its file, in any order:");
-        files.forEach(file -> out.println("  walnut server --config " + file));
+        files.forEach(file -> out.println("  walnut server --config " + ShellWord.of(file)));
         out.println(
                 "For lasting use, move each file out of the data directory, for example to /etc/walnut/walnut.yaml.");
         out.println(lead);

@@ -16,6 +16,7 @@ import io.walnut.node.raft.bootstrap.Takeover;
 import io.walnut.node.raft.vote.TakeoverMark;
 import io.walnut.text.Printable;
 import io.walnut.text.Secrets;
+import io.walnut.text.ShellWord;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalGapException;
 import java.io.IOException;
@@ -138,7 +139,7 @@ public final class TakeoverCommand implements Callable<Integer> {
                             + " for as long as 'walnut cluster archive' lists it."));
         }
         out.println("Keep the old members stopped, start this node, and restart the clients with its address:");
-        out.println("  walnut server --config " + file);
+        out.println("  walnut server --config " + ShellWord.of(file));
     }
 
     private int fail(int exitCode, String message) {

@@ -21,7 +21,7 @@ class UpCommandTest {
 
     @Test
     void nodesThatStartSlowlyAreLeftToStartAndFoundAgain() throws Exception {
-        String cluster = directory.resolve("cluster").toString();
+        String cluster = directory.resolve("my $cluster").toString();
         String port = Integer.toString(FreePorts.onLoopback(6).getFirst());
         UpCommand hurried = new UpCommand();
         hurried.startTimeout = Duration.ZERO;
@@ -38,6 +38,7 @@ class UpCommandTest {
             assertThat(second.out())
                     .contains(
                             "n1  client 127.0.0.1:" + port,
+                            " down --dir '" + cluster + "'",
                             "bootstrap.servers=127.0.0.1:" + (Integer.parseInt(port) + 3),
                             "for records over HTTP: http://127.0.0.1:" + (Integer.parseInt(port) + 5) + "/v1/logs",
                             "to watch it in a browser: http://127.0.0.1:" + (Integer.parseInt(port) + 2) + "/");
