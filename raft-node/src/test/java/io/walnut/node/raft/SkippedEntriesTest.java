@@ -36,9 +36,9 @@ class SkippedEntriesTest {
 
     private LoopbackCluster cluster;
     private int version = StateVersion.latest();
-    private String leader;
-    private String follower;
-    private String third;
+    private String leader = "";
+    private String follower = "";
+    private String third = "";
 
     @BeforeEach
     void startCluster() throws IOException {

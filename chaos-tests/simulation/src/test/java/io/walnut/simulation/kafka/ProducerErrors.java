@@ -46,6 +46,7 @@ record ProducerErrors(Scene scene, long sinceIndex, long sinceNanos) {
             case MESSAGE_TOO_LARGE -> wasEver(log, found -> found.setting(Setting.MAX_RECORD_BYTES) > 0);
             case POLICY_VIOLATION ->
                 refused(Reason.LOG_SEALED, Reason.FENCED)
+                        || (log != null && model.mayRefuseRepeats(log))
                         || scene.troubles.explain(Code.REFUSED, sinceNanos)
                         || scene.troubles.explain(Code.HEAP_FULL, sinceNanos);
             default -> BrokerConnections.isRetriable(error);

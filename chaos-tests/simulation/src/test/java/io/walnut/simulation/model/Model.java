@@ -65,6 +65,7 @@ public final class Model {
     long upgradedMs = Long.MIN_VALUE;
 
     long upgradedIndex = -1;
+    private boolean hadVersion5;
 
     private final NavigableMap<Long, ModelLog> logs = new TreeMap<>();
     private final NavigableMap<Long, SortedMap<String, String>> access = new TreeMap<>(Map.of(-1L, new TreeMap<>()));
@@ -204,6 +205,19 @@ public final class Model {
     public Runnable watch(Runnable action) {
         watchers.add(action);
         return () -> watchers.remove(action);
+    }
+
+    /**
+     * Returns whether a log of this name may refuse a repeated sequence, because it has been undeleted. See "Idle producers" in
+     * docs/reference/errors.md, and "Before version 6" in docs/operate/upgrades.md.
+     */
+    public boolean mayRefuseRepeats(String name) {
+        return hadVersion5 || named(name).anyMatch(log -> !log.absences.isEmpty());
+    }
+
+    /** Returns whether the state has been in the version that does not store which logs have returned. */
+    public boolean hadVersion5() {
+        return hadVersion5;
     }
 
     /** Returns whether the state has refused something for this reason after an index. The model has judged that refusal. */
@@ -412,6 +426,7 @@ public final class Model {
             case Command.Upgrade upgrade -> {
                 upgradedMs = nowMs;
                 upgradedIndex = index;
+                hadVersion5 |= replica.version() == StateVersion.SOFT_DELETES;
                 if (versionBefore < StateVersion.STORED_TOPICS && topics.areStored()) {
                     storedTopicsIndex = index;
                     topics.switched(createdAsTopics);
