@@ -139,6 +139,9 @@ public final class StateVersion {
     /** Every member can skip an entry that the group has decided not to apply. */
     public static final int SKIPPED_ENTRIES = 6;
 
+    /** A deletion stores whether its logs were partitions. */
+    public static final int DELETED_PARTITIONS = 6;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0");
 

@@ -63,7 +63,7 @@ import org.jspecify.annotations.Nullable;
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
  *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
  *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged, 16 queues, 32 topic, 64 superseded,
- *              128 soft-deleted, 256 key scopes, 512 imported state, 1024 indexes keys, 2048 pending marks, 4096 returned
+ *              128 soft-deleted, 256 key scopes, 512 imported state, 1024 indexes keys, 2048 pending marks, 4096 returned, 8192 unusual deletion
  *            | if deleted: since + 1 v
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
@@ -134,7 +134,11 @@ public final class Image {
     static final int INDEX_KEYS = 1024;
     static final int PENDING_MARKS = 2048;
     static final int RETURNED = 4096;
-    static final int KNOWN_FURTHER_FLAGS = 2 * RETURNED - 1;
+
+    /** Reverses the usual {@link Deletion#inTopic}, which is whether the deletion has a number of partitions. */
+    static final int UNUSUAL_DELETION = 8192;
+
+    static final int KNOWN_FURTHER_FLAGS = 2 * UNUSUAL_DELETION - 1;
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -315,6 +319,7 @@ public final class Image {
                 | (log.policy().indexKeys() ? INDEX_KEYS : 0)
                 | (log.keyScopes().isEmpty() ? 0 : KEY_SCOPES)
                 | (log.importedState().length == 0 ? 0 : IMPORTED_STATE)
+                | (deletion != null && deletion.inTopic() != (deletion.partitions() > 0) ? UNUSUAL_DELETION : 0)
                 | (deletion != null ? SOFT_DELETED : log.deleted ? DELETED : 0);
         putVarint(out, info.id());
         putText(out, info.name());

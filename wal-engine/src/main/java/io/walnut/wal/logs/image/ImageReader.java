@@ -374,7 +374,9 @@ public final class ImageReader {
 
     private static void readRecovery(ImageInput in, LogState log, long further) throws IOException, MalformedException {
         if ((further & Image.SOFT_DELETED) != 0) {
-            log.setDeletion(new Deletion(in.varint(), in.varint(), (int) in.varint()));
+            var usual = new Deletion(in.varint(), in.varint(), (int) in.varint());
+            boolean inTopic = usual.inTopic() != ((further & Image.UNUSUAL_DELETION) != 0);
+            log.setDeletion(new Deletion(usual.timestampMs(), usual.id(), usual.partitions(), inTopic));
         }
         if ((further & Image.KEY_SCOPES) != 0) {
             List<Long> scopes = new ArrayList<>();

@@ -7,6 +7,7 @@ import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.RecoverableLog;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command;
@@ -70,6 +71,9 @@ public final class DeletedLogs {
     Result softDelete(List<LogState> all, Command.SoftDelete delete, long nowMs) {
         LogState first = all.getFirst();
         int partitions = delete.series().count();
+        boolean inTopic = state.version() < StateVersion.DELETED_PARTITIONS
+                ? partitions > 0
+                : state.topics().firstOf(first) != null && state.log(LogName.parent(first.name())) == null;
         if (partitions == 0) {
             Optional<Result> refused = state.topicCommands.refuseDeletion(first);
             if (refused.isPresent()) {
@@ -83,7 +87,7 @@ public final class DeletedLogs {
             }
             state.topicCommands.leave(first);
         }
-        var deletion = new Deletion(nowMs, first.id, partitions);
+        var deletion = new Deletion(nowMs, first.id, partitions, inTopic);
         for (LogState log : all) {
             state.byId.beforeChange(log);
             state.byName.remove(log);
@@ -163,6 +167,19 @@ public final class DeletedLogs {
         return Optional.ofNullable(deletionOf(id))
                 .flatMap(deletion ->
                         Optional.ofNullable(recoverable.get(deletion)).map(all -> describe(deletion, all)));
+    }
+
+    /** Returns whether the logs of a deletion that can be undone were partitions; see {@link Deletion#inTopic}. */
+    public boolean wasInTopic(long id) {
+        Deletion deletion = deletionOf(id);
+        return deletion != null && deletion.inTopic();
+    }
+
+    /** Returns what would come back with the records of a deleted log or topic. */
+    public Optional<DeletedContents> contents(long id) {
+        return Optional.ofNullable(deletionOf(id))
+                .flatMap(deletion ->
+                        Optional.ofNullable(recoverable.get(deletion)).map(all -> DeletedContents.of(deletion, all)));
     }
 
     public boolean isRecoverable(long id) {

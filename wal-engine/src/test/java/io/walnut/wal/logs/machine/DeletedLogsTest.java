@@ -5,15 +5,46 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
+import java.io.ByteArrayInputStream;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class DeletedLogsTest {
     private final LogStateMachine state = new LogStateMachine();
 
     private void apply(Command command) {
         var _ = state.apply(state.nextLsn(), command.encode());
+    }
+
+    @ParameterizedTest
+    @CsvSource(textBlock = """
+            # version, the logs, the name and the number of partitions that are deleted, and whether they count as partitions
+            6, a/0 a/1,     a,   2, true
+            6, a/0 a/1,     a/1, 0, true
+            6, a/0 a/2,     a/2, 0, false
+            6, a/7 a/7/0,   a/7, 1, false
+            6, a,           a,   0, false
+            5, a/0 a/1,     a,   2, true
+            5, a/0 a/1,     a/1, 0, false
+            """)
+    void aDeletionStoresWhetherItsLogsWerePartitions(
+            int version, String logs, String name, int partitions, boolean inTopic) throws Exception {
+        apply(new Command.Upgrade(version));
+        Stream.of(logs.split(" ")).forEach(log -> apply(new Command.Create(1, log)));
+        long id = state.logs()
+                .describe(partitions == 0 ? name : name + "/0")
+                .orElseThrow()
+                .id();
+        apply(new Command.SoftDelete(2, new LogSeries(name, id, partitions), Command.ANY_OFFSET));
+
+        LogStateMachine loaded = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(state)));
+        assertThat(loaded.deletedLogs().isRecoverable(id)).isTrue();
+        assertThat(state.deletedLogs().wasInTopic(id)).isEqualTo(inTopic);
+        assertThat(loaded.deletedLogs().wasInTopic(id)).isEqualTo(inTopic);
     }
 
     @Test
