@@ -1,5 +1,6 @@
 package io.walnut.node.security;
 
+import io.walnut.wal.logs.LogName;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -31,6 +32,8 @@ public final class Caller {
     private final @Nullable String token;
     private final @Nullable StoredPassword password;
     private final long untilMs;
+    /** Takes the place of the topics that exist now. */
+    private final @Nullable TopicView assumedTopics;
     /** The version of the rules that last accepted the token. */
     private volatile Object checkedWith;
 
@@ -38,6 +41,7 @@ public final class Caller {
         this.access = access;
         this.token = token;
         this.password = null;
+        this.assumedTopics = null;
         AccessRules rules = access.rules();
         this.checkedWith = rules.version();
         AccessRules.Bearer bearer = token == null
@@ -51,10 +55,30 @@ public final class Caller {
         this.access = access;
         this.token = null;
         this.password = password;
+        this.assumedTopics = null;
         this.who = new Principal(Principal.Role.CLIENT, password.user);
         this.untilMs = Long.MAX_VALUE;
         this.checkedWith = access.rules().version();
         access.rules().requireNotRevoked(who);
+    }
+
+    private Caller(Caller original, TopicView assumedTopics) {
+        this.access = original.access;
+        this.who = original.who;
+        this.token = original.token;
+        this.password = original.password;
+        this.untilMs = original.untilMs;
+        this.checkedWith = original.checkedWith;
+        this.assumedTopics = assumedTopics;
+    }
+
+    /** Returns a copy that judges numbered logs as partitions, or as plain logs, whichever logs exist now. */
+    public Caller assumingPartitions(boolean partitions) {
+        return new Caller(this, partitions ? TopicView.ALL_NUMBERED : TopicView.NONE);
+    }
+
+    private TopicView topics() {
+        return assumedTopics == null ? access.topics : assumedTopics;
     }
 
     /** Returns a caller inside the node's process. It may do everything, and the audit log does not record its changes. */
@@ -114,6 +138,9 @@ public final class Caller {
 
     /** The log is ignored for permissions that are not about one. */
     public boolean may(Permission permission, String log) {
+        if (isOnRestore(permission, log)) {
+            return may(Permission.ADMIN, "");
+        }
         if (access.allowsEverything(who)) {
             return permission.inFile() != Permission.ADMIN
                     || who.role() == Principal.Role.ADMIN
@@ -125,9 +152,14 @@ public final class Caller {
         return allows(verdict(permission, log), permission, log);
     }
 
+    /** The rules for the source and for the target of a restore do not cover the logs that it fills, so only admins may use those. */
+    private static boolean isOnRestore(Permission permission, String log) {
+        return permission.isOnLogs() && LogName.isOfRestore(log);
+    }
+
     /** Returns whether the caller could create this log without an ACL on the cluster. */
     public boolean mayCreateByName(String log) {
-        String topic = access.topics.governingTopic(log).orElse(log);
+        String topic = topics().governingTopic(log).orElse(log);
         return access.allowsEverything(who)
                 || allows(
                         access.stored.aclsOf(who).decideByName(Permission.CREATE, log, topic), Permission.CREATE, log);
@@ -152,7 +184,7 @@ public final class Caller {
     }
 
     private ClientAcls.Verdict verdict(Permission permission, String log) {
-        return access.stored.aclsOf(who).decide(permission, log, access.topics);
+        return access.stored.aclsOf(who).decide(permission, log, topics());
     }
 
     /** As in Kafka, a user can connect before it has any ACL. */
@@ -170,9 +202,8 @@ public final class Caller {
                         && !name.startsWith(Scope.INTERNAL)
                         && (rules.allows(who, permission, first)
                                 || verdict(permission, first) == ClientAcls.Verdict.ALLOWED)
-                        && access.topics.partitions(name) > 0)
-                || access.topics
-                        .governingTopic(name)
+                        && topics().partitions(name) > 0)
+                || topics().governingTopic(name)
                         .filter(topic -> rules.allows(who, permission, topic))
                         .isPresent();
     }
@@ -217,6 +248,12 @@ public final class Caller {
             return new AccessRefusedException(
                     "found neither a client certificate nor an access token, expected one of them or a password");
         }
+        if (isOnRestore(permission, log)) {
+            return new AccessRefusedException(
+                    who,
+                    who + " lacks the role admin, and the name " + AccessRefusedException.quoted(log)
+                            + " is reserved for an unfinished restore; use the certificate or token of an admin");
+        }
         if (verdict(permission, log) == ClientAcls.Verdict.DENIED) {
             return new AccessRefusedException(
                     who,
@@ -231,7 +268,7 @@ public final class Caller {
                             + (permission.isOnLogs() ? " on log " + AccessRefusedException.quoted(log) : "")
                             + "; it may only deliver web hooks, so check the URL, or add the log to its rule in the access file");
         }
-        String orAcl = ClientAcls.arguments(permission, log, access.topics)
+        String orAcl = ClientAcls.arguments(permission, log, topics())
                 .map(arguments -> " 'walnut acl add "
                         + (PLAIN_NAME.matcher(who.name()).matches() ? who.name() : "USER") + " " + arguments + "'")
                 .orElse("");
@@ -271,7 +308,7 @@ public final class Caller {
     }
 
     private Stream<Scope> withPartitions(Scope scope) {
-        int partitions = scope.isPrefix() ? 0 : access.topics.partitions(scope.name());
+        int partitions = scope.isPrefix() ? 0 : topics().partitions(scope.name());
         return partitions == 0
                 ? Stream.of(scope)
                 : IntStream.range(0, partitions).mapToObj(number -> new Scope(scope.name() + "/" + number, false));

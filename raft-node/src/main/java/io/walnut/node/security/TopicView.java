@@ -1,5 +1,6 @@
 package io.walnut.node.security;
 
+import io.walnut.wal.logs.LogName;
 import java.util.Optional;
 
 /** Tells which logs are the partitions of a topic, so that a permission can name either. Thread-safe; no method blocks. */
@@ -8,6 +9,19 @@ public interface TopicView {
         @Override
         public Optional<String> governingTopic(String log) {
             return Optional.empty();
+        }
+
+        @Override
+        public int partitions(String name) {
+            return 0;
+        }
+    };
+
+    /** Takes each numbered log for a partition. It knows no sizes, so a permission on a partition never stands in for one on a name. */
+    TopicView ALL_NUMBERED = new TopicView() {
+        @Override
+        public Optional<String> governingTopic(String log) {
+            return LogName.partitionNumber(log) < 0 ? Optional.empty() : Optional.of(LogName.parent(log));
         }
 
         @Override

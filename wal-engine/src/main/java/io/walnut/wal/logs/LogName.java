@@ -1,6 +1,7 @@
 package io.walnut.wal.logs;
 
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /**
  * The rules for names of logs. A name has 1 to 255 characters from {@code A-Z a-z 0-9 . _ -} and consists of parts separated
@@ -19,7 +20,14 @@ public final class LogName {
     /** The name prefix of the logs that a restore is filling. */
     public static final String RESTORE_PREFIX = "_restore/";
 
+    private static final Pattern OF_RESTORE = Pattern.compile(RESTORE_PREFIX + "[0-9a-f]{16}(/[0-9]+)?");
+
     private LogName() {}
+
+    /** Returns whether a name is reserved for a topic that a restore fills, or for its partitions. Other names with the prefix are ordinary. */
+    public static boolean isOfRestore(String name) {
+        return name.startsWith(RESTORE_PREFIX) && OF_RESTORE.matcher(name).matches();
+    }
 
     /** Returns a description of what is wrong with the name, or empty if it is valid. */
     public static Optional<String> problem(String name) {

@@ -36,7 +36,7 @@ import java.util.Map;
 import java.util.stream.IntStream;
 
 /**
- * Restores a log or a topic, for admins. The records go to a working topic below {@link LogName#RESTORE_PREFIX}, where a high writer epoch
+ * Restores a log or a topic, for admins. The records go to a working topic below {@link LogName#RESTORE_PREFIX}, which only admins see, and where a high writer epoch
  * keeps other writers out. A single final command gives that topic its state and its name. Each step states where it expects the logs to
  * end, so a failed call can be repeated. Auditing is left to the protocol. Thread-safe. See ADR 51.
  */
@@ -123,7 +123,7 @@ public final class RestoreOperations {
             apply(call, new Command.CreateSeries(leader.nowMs(), name, target.logs(), Map.of(), ""));
         }
         KnownTopic topic = replica.topics().find(name).orElseThrow(() -> ServiceException.deleted(name));
-        if (topic.state().writerEpoch() == Command.NO_EPOCH && topic.partitions() == target.logs()) {
+        if (topic.state().writerEpoch() == Command.NO_EPOCH && topic.partitions() == target.logs() && isEmpty(topic)) {
             apply(call, new Command.FenceTopic(new LogSeries(name, topic.id(), topic.partitions()), target.epoch()));
         }
         topic = working(target);
@@ -155,6 +155,13 @@ public final class RestoreOperations {
                     "'" + target.name + "' is a partition of '" + LogName.parent(target.name)
                             + "', and a topic cannot replace a partition; choose another name with --as, or restore a single partition");
         }
+    }
+
+    /** A restore imports only after its fence, so earlier records come from somebody else. */
+    private boolean isEmpty(KnownTopic topic) {
+        return IntStream.range(0, topic.partitions())
+                .mapToObj(number -> replica.find(topic.partition(number)))
+                .allMatch(log -> log.filter(found -> found.endOffset() > 0).isEmpty());
     }
 
     private LogInfo prepare(CallContext call, Target target, LogInfo log, Start start) throws ServiceException {

@@ -79,7 +79,7 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
         String first = series.logName(0);
         return replica.stateVersion() >= StateVersion.SOFT_DELETES
                 && !first.startsWith(ServiceOperation.INTERNAL_PREFIX)
-                && !first.startsWith(LogName.RESTORE_PREFIX)
+                && !LogName.isOfRestore(first)
                 && !leader.isFull()
                 && leader.keepDeletedMs(IntStream.range(0, Math.max(1, series.count()))
                                 .mapToObj(number -> replica.find(series.logName(number)))

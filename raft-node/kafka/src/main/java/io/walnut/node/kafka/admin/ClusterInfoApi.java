@@ -7,6 +7,7 @@ import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.log.LogCatalog;
+import io.walnut.wal.logs.LogName;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -108,7 +109,7 @@ final class ClusterInfoApi {
     /** Reports the size of each partition. Partitions that do not exist are left out, as in Kafka. */
     DescribeLogDirsResponse describeLogDirs(KafkaRequest<DescribeLogDirsRequest> request) throws ServiceException {
         admit(request.call(), ServiceOperation.INSPECT);
-        long count = partitions(request.body())
+        long count = partitions(request.call(), request.body())
                 .limit(AdminRequests.MAX_DESCRIBED + 1)
                 .count();
         if (count > AdminRequests.MAX_DESCRIBED) {
@@ -117,7 +118,8 @@ final class ClusterInfoApi {
         }
         AdminRequests.reserve(request, count * PARTITION_BYTES);
         Map<String, DescribeLogDirsTopic> sizes = new TreeMap<>();
-        for (TopicPartition partition : partitions(request.body()).toList()) {
+        for (TopicPartition partition :
+                partitions(request.call(), request.body()).toList()) {
             logs.sizeBytes(topics.logName(partition.topic(), partition.partition()))
                     .ifPresent(bytes -> sizes.computeIfAbsent(
                                     partition.topic(), name -> new DescribeLogDirsTopic().setName(name))
@@ -136,6 +138,13 @@ final class ClusterInfoApi {
             directory.setErrorCode(Errors.KAFKA_STORAGE_ERROR.code());
         }
         return new DescribeLogDirsResponse(new DescribeLogDirsResponseData().setResults(List.of(directory)));
+    }
+
+    /** The permission on the cluster covers all topics, except those of unfinished restores. */
+    private Stream<TopicPartition> partitions(CallContext call, DescribeLogDirsRequest request) {
+        return partitions(request)
+                .filter(each ->
+                        !LogName.isOfRestore(each.topic()) || call.may(ServiceOperation.DESCRIBE, each.topic()));
     }
 
     private Stream<TopicPartition> partitions(DescribeLogDirsRequest request) {
