@@ -113,7 +113,7 @@ public final class NodeService implements AutoCloseable {
         this.coordinators = new CoordinatorOperations(replica, leader, config);
         this.imports = new ImportOperations(replica, leader, lookup, wait, quotas, config, metrics);
         this.restores = new RestoreOperations(replica, leader, wait, guard, imports, config, metrics);
-        this.deletedLogs = new DeletedLogOperations(replica, leader, lookup, wait, calls, guard);
+        this.deletedLogs = new DeletedLogOperations(replica, leader, lookup, wait, calls, guard, names, shares);
         this.cursors = new CursorOperations(
                 replica,
                 leader,

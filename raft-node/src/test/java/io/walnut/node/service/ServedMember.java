@@ -15,6 +15,7 @@ import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.raft.GroupLeader;
 import io.walnut.node.service.raft.GroupReplica;
 import io.walnut.node.service.state.AppendReceipt;
+import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.Record;
@@ -41,13 +42,14 @@ public final class ServedMember implements AutoCloseable {
             OptionalLong.empty(),
             Environment.system());
 
+    private final NodeConfig config;
     final RaftGroupNode group;
     public final GroupReplica replica;
     public final GroupLeader leader;
     public final NodeService service;
 
     public ServedMember(RaftOptions options) throws Exception {
-        NodeConfig config = NodeConfig.load(
+        config = NodeConfig.load(
                 null,
                 Map.of(),
                 Map.of(
@@ -73,9 +75,14 @@ public final class ServedMember implements AutoCloseable {
                 config,
                 Runtime.getRuntime().maxMemory(),
                 metrics);
-        service = new NodeService(
+        service = newService(leader, metrics);
+    }
+
+    /** Returns another service layer over this member. The caller must close it. */
+    public NodeService newService(LogLeader through, NodeMetrics metrics) {
+        return new NodeService(
                 replica,
-                leader,
+                through,
                 _ -> CompletableFuture.failedFuture(new UnsupportedOperationException()),
                 () -> {
                     throw new UnsupportedOperationException();

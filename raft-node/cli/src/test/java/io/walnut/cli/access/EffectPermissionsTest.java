@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import com.google.common.base.Throwables;
+import com.google.common.collect.Lists;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import io.walnut.cli.access.Effects.Effect;
@@ -33,6 +34,7 @@ import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.apache.kafka.common.TopicPartition;
 import org.junit.jupiter.api.AfterAll;
@@ -46,7 +48,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * An effect needs the same rights, whichever protocol or command causes it. Each cell of {@link Effects} is checked in three ways: its rights
- * suffice, all other rights together do not, and a denial wins. Each trial uses its own names, so one user can run all of them.
+ * suffice, all other rights together do not, and a denial wins. No right reaches the logs of an unfinished restore. Each trial uses its own
+ * names, so one user can run all of them.
  */
 @Tag("full")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -63,7 +66,22 @@ class EffectPermissionsTest {
         SINGLE_LOG
     }
 
-    private record Trial(String name, Effect effect, Way way, Subject subject, boolean allowed) {}
+    /** Who makes a trial, and what must come of it. */
+    private enum Outcome {
+        ALLOWED(""),
+        ALLOWED_FOR_ADMIN(""),
+        REFUSED("lacks the permission|an ACL denies|AuthorizationException"),
+        /** A group is unknown to a caller that sees none of its logs. */
+        NEEDS_ADMIN("lacks the role admin|AuthorizationException|there is no group");
+
+        final String failure;
+
+        Outcome(String failure) {
+            this.failure = failure;
+        }
+    }
+
+    private record Trial(String name, Effect effect, Way way, Subject subject, Outcome outcome) {}
 
     private final List<Trial> trials = new ArrayList<>();
     private final StringBuilder rules = new StringBuilder("""
@@ -73,8 +91,9 @@ class EffectPermissionsTest {
             - {who: "client:user", logs: "gap/*", verbs: [create]}
             - {who: "client:user", logs: "account/7", verbs: [read, delete]}
             - {who: "client:user", logs: ["split/0", mine], verbs: [read, consume, append]}
+            - {who: "client:user", logs: "free-*", verbs: [read, append, consume, create, alter, trim, delete]}
             """);
-    private final ChangeAclsRequest.Builder acls = ChangeAclsRequest.newBuilder();
+    private final List<AclEntry> acls = new ArrayList<>();
     private final ExecutorService threads = Executors.newFixedThreadPool(8);
     private SecureCluster cluster;
     private SecureClients admin;
@@ -82,7 +101,11 @@ class EffectPermissionsTest {
 
     @BeforeAll
     void start(@TempDir Path directory) throws Exception {
-        Effects.all().forEach(effect -> effect.ways().forEach(way -> plan(effect, way)));
+        Path backups = directory.resolve("backups");
+        forEachWay(Effects.onNamedLogs(), this::plan);
+        forEachWay(Effects.onNamedLogs(), this::planOnUnfinishedRestore);
+        forEachWay(Effects.onDeletedLogs(), this::plan);
+        forEachWay(Effects.ofRestores(backups), this::planForAdmins);
         rules.append("tokens:\n");
         for (String who : List.of("admin:root", "client:user", "client:sender")) {
             rules.append("- {who: \"%s\", sha256: \"%s\"}\n"
@@ -94,7 +117,20 @@ class EffectPermissionsTest {
                 1, Map.of("rest.port", "" + ports.get(0), "kafka.port", "" + ports.get(1), "http.console", "all"));
         admin = new SecureClients(cluster, ports.get(0), ports.get(1), token("admin:root"));
         user = new SecureClients(cluster, ports.get(0), ports.get(1), token("client:user"));
-        var _ = admin.java.admin().call(AccessServiceGrpc.getChangeAclsMethod(), acls.build());
+        admin.java.createLog(Effects.SAVED);
+        admin.java.append(Effects.SAVED, Effects.RECORD);
+        admin.command("backup create " + backups);
+        for (List<AclEntry> some : Lists.partition(acls, 5_000)) {
+            var _ = admin.java
+                    .admin()
+                    .call(
+                            AccessServiceGrpc.getChangeAclsMethod(),
+                            ChangeAclsRequest.newBuilder().addAllAdd(some).build());
+        }
+    }
+
+    private static void forEachWay(List<Effect> effects, BiConsumer<Effect, Way> plan) {
+        effects.forEach(effect -> effect.ways().forEach(way -> plan.accept(effect, way)));
     }
 
     private static String token(String who) {
@@ -110,22 +146,23 @@ class EffectPermissionsTest {
     }
 
     private void plan(Effect effect, Way way) {
+        List<Right> needs = Stream.concat(effect.needs().stream(), effect.alsoNeeds().stream())
+                .toList();
         for (Naming naming : Naming.values()) {
-            if (naming == Naming.SINGLE_LOG
-                    && (effect.needs().contains(Right.CREATE) || effect.needs().contains(Right.GROW))) {
+            if (naming == Naming.SINGLE_LOG && (needs.equals(List.of(Right.CREATE)) || needs.contains(Right.GROW))) {
                 continue;
             }
-            Subject byRule = add(effect, way, naming, "rules on the " + naming, true);
-            effect.needs().forEach(right -> addRule(byRule, right.resource, naming, List.of(right.permission)));
+            Subject byRule = add(effect, way, naming, "rules on the " + naming, Outcome.ALLOWED);
+            needs.forEach(right -> addRule(byRule, right.resource, naming, List.of(right.permission)));
             if (naming != Naming.SINGLE_LOG) {
-                Subject byAcl = add(effect, way, naming, "ACLs on the " + naming, true);
-                effect.needs().forEach(right -> addAcl(byAcl, right.resource, naming, "ALLOW", right.operation));
+                Subject byAcl = add(effect, way, naming, "ACLs on the " + naming, Outcome.ALLOWED);
+                needs.forEach(right -> addAcl(byAcl, right.resource, naming, "ALLOW", right.operation));
             }
         }
         for (Right lacking : effect.needs()) {
-            Subject byRule = add(effect, way, Naming.TOPIC, "all rules but " + lacking, false);
-            Subject byAcl = add(effect, way, Naming.TOPIC, "all ACLs but " + lacking, false);
-            Subject denied = add(effect, way, Naming.TOPIC, "all rules, and a denial of " + lacking, false);
+            Subject byRule = add(effect, way, Naming.TOPIC, "all rules but " + lacking, Outcome.REFUSED);
+            Subject byAcl = add(effect, way, Naming.TOPIC, "all ACLs but " + lacking, Outcome.REFUSED);
+            Subject denied = add(effect, way, Naming.TOPIC, "all rules, and a denial of " + lacking, Outcome.REFUSED);
             for (Resource resource : Resource.values()) {
                 List<String> permissions = new ArrayList<>(PERMISSIONS);
                 List<String> operations = new ArrayList<>(OPERATIONS);
@@ -142,9 +179,32 @@ class EffectPermissionsTest {
         }
     }
 
-    private Subject add(Effect effect, Way way, Naming naming, String rights, boolean allowed) {
-        var subject = new Subject(trials.size(), naming != Naming.SINGLE_LOG);
-        trials.add(new Trial(effect.name() + " | " + way.name() + " | " + rights, effect, way, subject, allowed));
+    private void planOnUnfinishedRestore(Effect effect, Way way) {
+        if (effect.needs().stream().anyMatch(right -> right.resource == Resource.TOPIC)) {
+            var subject = new Subject(trials.size(), Effects.workingName("t" + trials.size()), true);
+            grantAll(add(effect, way, subject, "all rights on an unfinished restore", Outcome.NEEDS_ADMIN));
+        }
+    }
+
+    private void planForAdmins(Effect effect, Way way) {
+        add(effect, way, Naming.TOPIC, "the role admin", Outcome.ALLOWED_FOR_ADMIN);
+        grantAll(add(effect, way, Naming.TOPIC, "all rights", Outcome.NEEDS_ADMIN));
+    }
+
+    private void grantAll(Subject subject) {
+        for (Resource resource : Resource.values()) {
+            addRule(subject, resource, Naming.TOPIC, PERMISSIONS);
+            addAcl(subject, resource, Naming.TOPIC, "ALLOW", "ALL");
+        }
+    }
+
+    private Subject add(Effect effect, Way way, Naming naming, String rights, Outcome outcome) {
+        var subject = new Subject(trials.size(), "t" + trials.size(), naming != Naming.SINGLE_LOG);
+        return add(effect, way, subject, rights, outcome);
+    }
+
+    private Subject add(Effect effect, Way way, Subject subject, String rights, Outcome outcome) {
+        trials.add(new Trial(effect.name() + " | " + way.name() + " | " + rights, effect, way, subject, outcome));
         return subject;
     }
 
@@ -159,7 +219,7 @@ class EffectPermissionsTest {
 
     private void addAcl(Subject subject, Resource resource, Naming naming, String permission, String operation) {
         boolean prefixed = resource == Resource.TOPIC && naming == Naming.PARTITIONS;
-        acls.addAdd(AclEntry.newBuilder()
+        acls.add(AclEntry.newBuilder()
                 .setPrincipal("User:user")
                 .setHost("*")
                 .setPermission(permission)
@@ -171,7 +231,8 @@ class EffectPermissionsTest {
                             case TOPIC -> prefixed ? subject.topic + "/" : subject.topic;
                             case OTHER -> subject.other;
                             case GROUP -> subject.group;
-                        }));
+                        })
+                .build());
     }
 
     @TestFactory
@@ -191,22 +252,25 @@ class EffectPermissionsTest {
         trial.effect.setUp().run(admin, trial.subject);
         String failure = "";
         try {
-            trial.way.step().run(user, trial.subject);
+            trial.way.step().run(trial.outcome == Outcome.ALLOWED_FOR_ADMIN ? admin : user, trial.subject);
         } catch (Exception e) {
             failure = Throwables.getRootCause(e).toString();
         }
-        if (trial.allowed) {
+        boolean allowed = trial.outcome.failure.isEmpty();
+        if (allowed) {
             assertThat(failure).as(trial.name).isEmpty();
         } else {
-            assertThat(failure)
-                    .as(trial.name)
-                    .containsPattern("lacks the permission|an ACL denies|AuthorizationException");
+            assertThat(failure).as(trial.name).containsPattern(trial.outcome.failure);
         }
         assertThat(trial.effect.happened().holds(admin, trial.subject))
                 .as(trial.name)
-                .isEqualTo(trial.allowed);
+                .isEqualTo(allowed);
+        // Finding a group checks each log with cursors against all rules.
         if (Effects.exists(admin, trial.subject.first)) {
-            admin.java.delete(trial.subject.topic); // finding a group checks each log with cursors against all rules
+            admin.java.delete(trial.subject.topic);
+        }
+        if (Effects.exists(admin, trial.subject.other + "/0")) {
+            admin.java.delete(trial.subject.other);
         }
     }
 
@@ -319,12 +383,9 @@ class EffectPermissionsTest {
     @Test
     void bringingATopicBackNeedsRightsOnBothNames() throws Exception {
         admin.java.partitioned("gone").create(2, LogSettings.KEEP_ALL);
-        admin.java.delete("gone");
-        DeletedLog gone = admin.java.listDeleted("gone").getFirst();
-        admin.command("acl add user create --topic own");
-        assertThat(user.java.listDeleted("gone")).isEmpty();
-        assertThatThrownBy(() -> user.java.purge(gone)).isInstanceOf(WalnutException.PermissionDenied.class);
-        assertThatThrownBy(() -> user.java.undelete(gone, "own")).isInstanceOf(WalnutException.PermissionDenied.class);
+        DeletedLog gone = delete("gone");
+        admin.command("acl add user create,write --topic own");
+        assertIsOutOfReach(gone);
 
         admin.command("acl add user delete --topic gone");
         assertThat(user.java.listDeleted("gone")).containsExactly(gone);
@@ -333,5 +394,176 @@ class EffectPermissionsTest {
         assertThatThrownBy(() -> user.java.undelete(gone, "gone")).hasMessageContaining("'create'");
         user.java.undelete(gone, "own");
         assertThat(admin.java.list("own/")).hasSize(2);
+    }
+
+    private DeletedLog delete(String name) {
+        admin.java.delete(name);
+        return admin.java.listDeleted(name).getFirst();
+    }
+
+    /** The user has all rights on the names that begin with {@code free-}. */
+    private void assertIsOutOfReach(DeletedLog log) {
+        assertThat(user.java.listDeleted(log.name())).isEmpty();
+        assertThatThrownBy(() -> user.java.undelete(log, "free-" + log.id()))
+                .isInstanceOf(WalnutException.PermissionDenied.class);
+        assertThatThrownBy(() -> user.java.purge(log)).isInstanceOf(WalnutException.PermissionDenied.class);
+        assertThat(admin.java.listDeleted(log.name())).contains(log);
+    }
+
+    @Test
+    void aDenialOfOnePartitionOutlivesTheDeletionOfItsTopic() throws Exception {
+        admin.java.partitioned("salaries").create(2, LogSettings.KEEP_ALL);
+        admin.command("acl add user all --topic salaries");
+        admin.command("acl add user all --topic salaries/1 --deny");
+        assertIsOutOfReach(delete("salaries"));
+    }
+
+    @Test
+    void aNewTopicOfTheSameNameGivesNoRightOnTheDeletedOne() throws Exception {
+        admin.java.partitioned("shared").create(2, LogSettings.KEEP_ALL);
+        admin.command("acl add user all --topic shared/0");
+        DeletedLog topic = delete("shared");
+        admin.java.createLog("shared");
+        admin.java.delete("shared");
+        admin.java.partitioned("shared").create(2, LogSettings.KEEP_ALL);
+        assertIsOutOfReach(topic);
+        assertIsOutOfReach(admin.java.listDeleted("shared").stream()
+                .filter(each -> each.partitions() == 0)
+                .findFirst()
+                .orElseThrow());
+    }
+
+    @Test
+    void aRightOnANameDoesNotCoverADeletedLogThatWasNoPartitionOfIt() throws Exception {
+        admin.command("acl add user all --topic client");
+        admin.java.createLog("client/1");
+        DeletedLog lone = delete("client/1");
+        assertIsOutOfReach(lone);
+
+        user.java.partitioned("client").create(1, LogSettings.KEEP_ALL);
+        assertIsOutOfReach(lone);
+        assertThatThrownBy(() -> user.java.undelete(lone, lone.name()))
+                .isInstanceOf(WalnutException.PermissionDenied.class);
+    }
+
+    @Test
+    void aRightOnALogDoesNotCoverTheDeletedLogsThatWereNumberedBelowIt() throws Exception {
+        admin.command("acl add user all --topic branch/7");
+        Stream.of("branch/7", "branch/7/0").forEach(admin.java::createLog);
+        admin.command("log rm branch/7 --partitions");
+        assertIsOutOfReach(admin.java.listDeleted("branch/7").getFirst());
+    }
+
+    @Test
+    void aClientUndoesItsDeletionOfAPartitionWithItsRightsOnTheTopic() throws Exception {
+        admin.java.partitioned("shrunk").create(2, LogSettings.KEEP_ALL);
+        admin.command("acl add user read,delete,alter --topic shrunk");
+        user.command("log rm shrunk/1 --force");
+        user.command("log undelete shrunk/1");
+        assertThat(admin.java.list("shrunk/")).hasSize(2);
+    }
+
+    @Test
+    void anUndeleteAddsAPartitionOnlyForAClientThatCouldAddAndFillIt() throws Exception {
+        admin.java.partitioned("prices").create(2, LogSettings.KEEP_ALL.withCompactByKey(true));
+        admin.command("acl add user create,alter --topic prices");
+        user.java.createLog("free-prices");
+        user.java.append("free-prices", Effects.RECORD);
+        DeletedLog filled = delete("free-prices");
+        assertThatThrownBy(() -> user.java.undelete(filled, "prices/2"))
+                .hasMessageContaining("'append' on log 'prices/2'");
+
+        admin.command("acl add user write --topic prices");
+        assertThatThrownBy(() -> user.java.undelete(filled, "prices/2")) // a new partition would be compacted
+                .hasMessageContaining("'alter' on log 'prices/2'");
+        user.java.createLog("free-compacted", LogSettings.KEEP_ALL.withCompactByKey(true));
+        user.java.undelete(delete("free-compacted"), "prices/2");
+        assertThat(admin.java.list("prices/")).hasSize(3);
+    }
+
+    @Test
+    void aRightOnANameDoesNotFillANumberedLogThatWillBeNoPartitionOfIt() throws Exception {
+        admin.command("acl add user all --topic seller");
+        user.java.createLog("free-seller");
+        DeletedLog own = delete("free-seller");
+        assertThatThrownBy(() -> user.java.undelete(own, "seller/7"))
+                .hasMessageContaining("'append' on log 'seller/7'");
+    }
+
+    @Test
+    void anUndeleteReplacesNoEmptyLog() {
+        Stream.of("free-empty", "free-full").forEach(user.java::createLog);
+        DeletedLog full = delete("free-full");
+        assertThatThrownBy(() -> user.java.undelete(full, "free-empty")).isInstanceOf(WalnutException.LogExists.class);
+    }
+
+    @Test
+    void aQueueKeepsItsDeadLetterLogUnderAnotherNameOnlyForAClientThatMayAppendThere() throws Exception {
+        admin.java.createLog("free-jobs");
+        admin.java.partitioned("letters").create(2, LogSettings.KEEP_ALL);
+        admin.java.queue("free-jobs", "q").create(QueueSettings.DEFAULTS.withDeadLetterLog("letters"));
+        DeletedLog jobs = delete("free-jobs");
+        admin.command("acl add user write --topic letters/0");
+        assertThatThrownBy(() -> user.java.undelete(jobs, "free-work")).hasMessageContaining("on log 'letters/1'");
+        admin.command("acl add user write --topic letters/1");
+        user.java.undelete(jobs, "free-work");
+    }
+
+    @Test
+    void anUndeletedQueueCannotCollectTheDeadLettersOfOtherPartitions() throws Exception {
+        admin.java.createLog("gapped/1");
+        admin.command("acl add user all --topic gapped/0");
+        user.java.createLog("free-collector");
+        user.java.queue("free-collector", "q").create(QueueSettings.DEFAULTS);
+        DeletedLog collector = delete("free-collector");
+        assertThatThrownBy(() -> user.java.undelete(collector, "gapped/0"))
+                .hasMessageContaining("'read' on log 'gapped/1'");
+    }
+
+    @Test
+    void clientsSeeNoUnfinishedRestoreButKeepTheirOwnLogsBelowItsPrefix() throws Exception {
+        String working = Effects.workingName("payroll");
+        Effects.beginRestore(admin, "payroll");
+        admin.java.commitCursor(working + "/0", "auditor", 0);
+        admin.command("acl add user all --topic _restore --prefixed");
+        admin.command("acl add user describe --cluster");
+        user.java.createLog("_restore/notes");
+        user.java.commitCursor("_restore/notes", "auditor", 0);
+
+        List<Listing> listings = List.of(
+                c -> c.java.list("_restore"),
+                c -> c.command("log ls _restore"),
+                c -> c.command("group describe auditor"),
+                c -> c.rest("GET logs?prefix=_restore"),
+                c -> c.console("logs?prefix=_restore"),
+                c -> c.console("topics?contains=_restore"),
+                c -> c.kafka.listTopics().names().get(),
+                c -> c.kafka
+                        .describeLogDirs(List.of(
+                                c.kafka.describeCluster().controller().get().id()))
+                        .allDescriptions()
+                        .get());
+        for (Listing listing : listings) {
+            assertThat(listing.of(admin).toString()).contains(working);
+            assertThat(listing.of(user).toString()).contains("_restore/notes").doesNotContain(working);
+        }
+        admin.command("acl rm user describe --cluster");
+
+        DeletedLog notes = delete("_restore/notes");
+        assertThatThrownBy(() -> user.java.undelete(notes, Effects.workingName("planted") + "/0"))
+                .hasMessageContaining("lacks the role admin");
+        user.java.undelete(notes, notes.name());
+    }
+
+    private interface Listing {
+        Object of(SecureClients clients) throws Exception;
+    }
+
+    @Test
+    void aRestoreDoesNotContinueInLogsThatItHasNotFilled() {
+        String planted = Effects.workingName("ledger") + "/0"; // up to 0.5.0, a client could create it
+        admin.java.createLog(planted);
+        admin.java.append(planted, Effects.RECORD);
+        assertThatThrownBy(() -> Effects.beginRestore(admin, "ledger")).hasMessageContaining("walnut log rm _restore/");
     }
 }

@@ -1,20 +1,25 @@
 package io.walnut.cli.access;
 
 import static io.walnut.cli.access.Effects.Right.ALTER;
+import static io.walnut.cli.access.Effects.Right.ALTER_OTHER;
 import static io.walnut.cli.access.Effects.Right.APPEND;
 import static io.walnut.cli.access.Effects.Right.APPEND_TO_OTHER;
 import static io.walnut.cli.access.Effects.Right.CONSUME;
+import static io.walnut.cli.access.Effects.Right.CONSUME_OTHER;
 import static io.walnut.cli.access.Effects.Right.CREATE;
+import static io.walnut.cli.access.Effects.Right.CREATE_OTHER;
 import static io.walnut.cli.access.Effects.Right.DELETE;
 import static io.walnut.cli.access.Effects.Right.DELETE_GROUP;
 import static io.walnut.cli.access.Effects.Right.DELIVER;
 import static io.walnut.cli.access.Effects.Right.GROW;
 import static io.walnut.cli.access.Effects.Right.READ;
+import static io.walnut.cli.access.Effects.Right.READ_OTHER;
 import static io.walnut.cli.access.Effects.Right.TRIM;
 import static io.walnut.cli.access.Effects.Right.USE_GROUP;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.walnut.client.CursorMove;
+import io.walnut.client.DeletedLog;
 import io.walnut.client.JobQueue;
 import io.walnut.client.LogAppend;
 import io.walnut.client.LogReader;
@@ -23,6 +28,10 @@ import io.walnut.client.OffsetSelector;
 import io.walnut.client.QueueSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.node.service.append.RestoreOperations;
+import io.walnut.protocol.admin.v1.BeginRestoreRequest;
+import io.walnut.protocol.admin.v1.RecoveryServiceGrpc;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,11 +49,16 @@ import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
+import org.jspecify.annotations.Nullable;
 
 /** The table of {@link EffectPermissionsTest}: each effect, the rights that it needs, and the ways to cause it. */
 final class Effects {
     static final String SECRET = "secret";
-    private static final Record RECORD = Record.of(SECRET.getBytes(UTF_8));
+
+    /** The log that the backup has. */
+    static final String SAVED = "saved";
+
+    static final Record RECORD = Record.of(SECRET.getBytes(UTF_8));
     private static final Duration PATIENCE = Duration.ofSeconds(50);
 
     /** The subject of a right: the topic, a second log, or a Kafka group. */
@@ -66,6 +80,10 @@ final class Effects {
         TRIM(Resource.TOPIC, "trim", "DELETE"),
         DELETE(Resource.TOPIC, "delete", "DELETE"),
         APPEND_TO_OTHER(Resource.OTHER, "append", "WRITE"),
+        READ_OTHER(Resource.OTHER, "read", "READ"),
+        CONSUME_OTHER(Resource.OTHER, "consume", "READ"),
+        CREATE_OTHER(Resource.OTHER, "create", "CREATE"),
+        ALTER_OTHER(Resource.OTHER, "alter", "ALTER_CONFIGS"),
         USE_GROUP(Resource.GROUP, "consume", "READ"),
         DELETE_GROUP(Resource.GROUP, "consume", "DELETE");
 
@@ -91,9 +109,10 @@ final class Effects {
         private String cursor = "c";
         private String receipt = "";
         private String answer = "";
+        private @Nullable DeletedLog deleted;
 
-        Subject(int number, boolean partitioned) {
-            topic = "t" + number;
+        Subject(int number, String topic, boolean partitioned) {
+            this.topic = topic;
             other = "o" + number;
             group = "g" + number;
             first = partitioned ? topic + "/0" : topic;
@@ -106,6 +125,10 @@ final class Effects {
                     .replace("GROUP", group)
                     .replace("CURSOR", cursor)
                     .replace("RECEIPT", receipt);
+        }
+
+        private DeletedLog deleted() {
+            return Objects.requireNonNull(deleted);
         }
 
         private TopicPartition partition() {
@@ -127,12 +150,19 @@ final class Effects {
 
     record Way(String name, Step step) {}
 
-    /** @param setUp what an admin does first */
-    record Effect(String name, List<Right> needs, Step setUp, Check happened, List<Way> ways) {}
+    /**
+     * A row of the table.
+     *
+     * @param needs empty if the effect needs the role admin
+     * @param alsoNeeds the rights whose lack another row tests
+     * @param setUp what an admin does first
+     */
+    record Effect(String name, List<Right> needs, List<Right> alsoNeeds, Step setUp, Check happened, List<Way> ways) {}
 
     private Effects() {}
 
-    static List<Effect> all() {
+    /** Returns the effects on logs that have a name, or get one by being created. */
+    static List<Effect> onNamedLogs() {
         List<Effect> all = new ArrayList<>(onRecords());
         all.addAll(onTopics());
         all.addAll(onCursors());
@@ -390,8 +420,118 @@ final class Effects {
                         command("group rm CURSOR")));
     }
 
+    static List<Effect> onDeletedLogs() {
+        Check isBack = (c, s) -> exists(c, s.first);
+        Check renamed = (c, s) -> exists(c, s.other) || exists(c, s.other + "/0");
+        Way rename = grpc("undelete", (c, s) -> c.java.undelete(s.deleted(), s.other));
+        Step aging = (c, s) -> {
+            create(c, s);
+            c.command(s.fill("log alter TOPIC --max-age 2h"));
+        };
+        Step expired = (c, s) -> {
+            create(c, s);
+            s.queue(c.java).create(QueueSettings.DEFAULTS.withoutDeadLetters().withKeepUnfinished(true));
+            c.java.partitioned(s.topic).alter(LogSettings.UNCHANGED.withMaxAge(Duration.ofMillis(1)));
+            Thread.sleep(2); // the record is now too old, and only its queue keeps it
+        };
+        Step hooked = (c, s) -> {
+            create(c, s);
+            c.rest(s.fill("PATCH logs/TOPIC {'webhook_headers': 'x-event'}"));
+        };
+        Step sealed = (c, s) -> {
+            create(c, s);
+            c.java.seal(s.first);
+        };
+        return List.of(
+                effect(
+                        "purge",
+                        List.of(DELETE),
+                        deleted(Effects::create),
+                        (c, s) -> !c.java.listDeleted(s.topic).contains(s.deleted()),
+                        grpc("purge", (c, s) -> c.java.purge(s.deleted())),
+                        command("log purge TOPIC")),
+                effect(
+                        "undelete",
+                        List.of(READ, DELETE, CREATE),
+                        deleted(queue("share/")),
+                        isBack,
+                        grpc("undelete", (c, s) -> c.java.undelete(s.deleted(), s.topic)),
+                        command("log undelete TOPIC")),
+                effect(
+                        "undelete without the limit on age",
+                        List.of(READ, DELETE, CREATE, ALTER),
+                        deleted(aging),
+                        isBack,
+                        command("log undelete TOPIC --keep-expired")),
+                new Effect(
+                        "undelete records that are all too old",
+                        List.of(ALTER),
+                        List.of(READ, DELETE, CREATE),
+                        deleted(expired),
+                        isBack,
+                        List.of(command("log undelete TOPIC"))),
+                effect(
+                        "undelete under another name",
+                        List.of(READ, DELETE, CREATE_OTHER, APPEND_TO_OTHER),
+                        deleted(aging),
+                        renamed,
+                        rename,
+                        command("log undelete TOPIC --as OTHER --keep-expired")),
+                renaming("a cursor", cursor(""), renamed, rename, CONSUME_OTHER),
+                renaming("the cursor of a share group", cursor("share/"), renamed, rename, CONSUME_OTHER, USE_GROUP),
+                renaming("a queue", queue(""), renamed, rename, CONSUME_OTHER, READ_OTHER),
+                renaming("settings for web hooks", hooked, renamed, rename, ALTER_OTHER),
+                renaming("a seal", sealed, renamed, rename, ALTER_OTHER));
+    }
+
+    /** The row for a plain undelete under another name covers the rights that every such call needs. */
+    private static Effect renaming(String what, Step setUp, Check renamed, Way way, Right... more) {
+        return new Effect(
+                "undelete " + what + " under another name",
+                List.of(more),
+                List.of(READ, DELETE, CREATE_OTHER, APPEND_TO_OTHER),
+                deleted(setUp),
+                renamed,
+                List.of(way));
+    }
+
+    static List<Effect> ofRestores(Path backups) {
+        return List.of(
+                effect(
+                        "begin a restore",
+                        List.of(),
+                        (_, _) -> {},
+                        (c, s) -> exists(c, workingName(s.topic) + "/0"),
+                        grpc("BeginRestore", (c, s) -> beginRestore(c, s.topic))),
+                effect(
+                        "restore",
+                        List.of(),
+                        (c, s) -> c.java.createLog(s.topic),
+                        (c, s) -> c.java.describe(s.topic).endOffset() == 1,
+                        command("backup restore-log " + backups + " " + SAVED + " --as TOPIC")));
+    }
+
+    static void beginRestore(SecureClients clients, String name) {
+        var request = BeginRestoreRequest.newBuilder().addLogs(BeginRestoreRequest.Log.getDefaultInstance());
+        request.getTargetBuilder().setName(name).setSource(1);
+        var _ = clients.java.admin().call(RecoveryServiceGrpc.getBeginRestoreMethod(), request.build());
+    }
+
+    /** Returns the name of the topic that holds the records during a restore. */
+    static String workingName(String target) {
+        return new RestoreOperations.Target(target, 0, 1).workingName();
+    }
+
+    private static Step deleted(Step setUp) {
+        return (admin, subject) -> {
+            setUp.run(admin, subject);
+            admin.java.delete(subject.topic);
+            subject.deleted = admin.java.listDeleted(subject.topic).getFirst();
+        };
+    }
+
     private static Effect effect(String name, List<Right> needs, Step setUp, Check happened, Way... ways) {
-        return new Effect(name, needs, setUp, happened, List.of(ways));
+        return new Effect(name, needs, List.of(), setUp, happened, List.of(ways));
     }
 
     private static Way grpc(String method, Step step) {

@@ -123,6 +123,15 @@ public final class CallContext {
                 name, caller, source, deadlineNanos, request, Mode.AUTHORIZED, memory, permissions, environment);
     }
 
+    /**
+     * Returns a copy for logs that do not have their names at the moment. It judges numbered logs as partitions, or as plain logs, whichever logs
+     * exist now.
+     */
+    public CallContext assumingPartitions(boolean partitions) {
+        Caller assuming = caller.assumingPartitions(partitions);
+        return new CallContext(name, assuming, source, deadlineNanos, request, mode, memory, permissions, environment);
+    }
+
     /** Returns a copy whose deadline is at most this far away, for a protocol whose requests have none. */
     public CallContext withTimeout(Duration timeout) {
         return new CallContext(

@@ -8,6 +8,7 @@ import io.walnut.node.service.call.CallRunner;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.coordinator.ShareQueues;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
@@ -15,10 +16,13 @@ import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.RecoverableLog;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.machine.DeletedContents;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 
 /** Lists the deleted logs and topics, brings them back, and makes their deletion final. Thread-safe. */
@@ -29,6 +33,10 @@ public final class DeletedLogOperations {
     private final BoundedWait wait;
     private final CallRunner calls;
     private final PartitionGuard guard;
+    private final UndeletePermissions permissions;
+
+    /** The ids whose undelete has been submitted, and has not ended. */
+    private final Set<Long> inFlight = ConcurrentHashMap.newKeySet();
 
     /** A deleted log, and the time until which it is kept unless space runs short. */
     public record Kept(RecoverableLog log, long untilMs) {}
@@ -39,13 +47,16 @@ public final class DeletedLogOperations {
             LogLookup lookup,
             BoundedWait wait,
             CallRunner calls,
-            PartitionGuard guard) {
+            PartitionGuard guard,
+            TopicNames names,
+            ShareQueues shares) {
         this.replica = replica;
         this.leader = leader;
         this.lookup = lookup;
         this.wait = wait;
         this.calls = calls;
         this.guard = guard;
+        this.permissions = new UndeletePermissions(replica, names, shares);
     }
 
     /** Returns up to {@code limit} deleted logs that the caller may see, sorted by id. */
@@ -56,9 +67,7 @@ public final class DeletedLogOperations {
             return replica
                     .deletedLogs()
                     .recoverableUpTo(Long.MAX_VALUE)
-                    .filter(log -> log.id() > afterId
-                            && log.name().startsWith(prefix)
-                            && may(call, ServiceOperation.DESCRIBE, log))
+                    .filter(log -> log.id() > afterId && log.name().startsWith(prefix) && maySee(call, log))
                     .collect(Comparators.least(limit, Comparator.comparingLong(RecoverableLog::id)))
                     .stream()
                     .map(log -> new Kept(log, log.deletedMs() + leader.keepDeletedMs(log.hasArchived())))
@@ -66,35 +75,44 @@ public final class DeletedLogOperations {
         });
     }
 
-    /**
-     * Checks the permission on the log's name, or else on each partition. The partitions are gone, so a rule for their topic no longer
-     * covers them automatically.
-     */
-    private static boolean may(CallContext call, ServiceOperation operation, RecoverableLog log) {
-        return call.may(operation, log.name())
-                || (log.partitions() > 0
-                        && IntStream.range(0, log.partitions())
-                                .allMatch(number -> call.may(operation, log.name() + "/" + number)));
+    private boolean maySee(CallContext call, RecoverableLog log) {
+        CallContext before = asItWas(call, log);
+        LogSeries series = series(log);
+        return IntStream.range(0, Math.max(1, series.count()))
+                .allMatch(number -> before.may(ServiceOperation.DESCRIBE, series.logName(number)));
     }
 
-    private static void authorize(CallContext call, ServiceOperation operation, RecoverableLog log)
+    /** Other logs may have taken the names since the deletion, so they must not decide whether a rule for a topic applies. */
+    private CallContext asItWas(CallContext call, RecoverableLog log) {
+        return call.assumingPartitions(replica.deletedLogs().wasInTopic(log.id()));
+    }
+
+    private static LogSeries series(RecoverableLog log) {
+        return new LogSeries(log.name(), log.id(), log.partitions());
+    }
+
+    /** Refuses a caller that could not have deleted any log or topic of this name. The work must check the deletion that it finds. */
+    private <T> T run(CallContext call, ServiceOperation operation, String name, CallRunner.Work<T> work)
             throws ServiceException {
-        if (!may(call, operation, log)) {
-            call.authorize(operation, log.name());
-        }
+        CallContext widest = call.assumingPartitions(true);
+        String first = name + "/0";
+        return calls.run(
+                widest, operation, !widest.may(operation, name) && widest.may(operation, first) ? first : name, work);
     }
 
     /**
-     * Needs the permissions to read and to delete under the old name, and to create under the new one. Returns the settings that it has removed,
-     * because they would have emptied or sealed the log at once.
+     * Needs the permissions that {@link UndeletePermissions} checks. Returns the settings that it has removed, because they would have emptied or
+     * sealed the log at once.
      */
     public Set<Setting> undelete(CallContext call, String name, long logId, String newName, boolean keepExpired)
             throws ServiceException {
-        String authorized = call.may(ServiceOperation.UNDELETE, name + "/0") ? name + "/0" : name;
-        return calls.run(call, ServiceOperation.UNDELETE, authorized, () -> {
+        return run(call, ServiceOperation.UNDELETE, name, () -> {
             ArgumentChecks.checkLogName(newName);
-            RecoverableLog log = find(call, name, logId).orElse(null);
-            if (log == null) {
+            catchUp(call, name);
+            // Read first: if the deletion is replaced after this, submit() finds other contents.
+            DeletedContents contents = replica.deletedLogs().contents(logId).orElse(null);
+            RecoverableLog log = find(name, logId).orElse(null);
+            if (log == null || contents == null) {
                 if (replica.find(logId)
                                 .filter(back -> back.name().equals(newName)
                                         || back.name().equals(newName + "/0"))
@@ -107,39 +125,67 @@ public final class DeletedLogOperations {
                         "no deleted log or topic '" + name + "' with the id " + logId
                                 + " is kept; see 'walnut log ls --deleted', or restore it from a backup");
             }
-            var series = new LogSeries(newName, Command.ANY_LOG, log.partitions());
-            authorize(call, ServiceOperation.UNDELETE, log);
-            authorize(call, ServiceOperation.READ, log);
-            LogCatalog.authorize(call, ServiceOperation.CREATE, series, 0);
-            if (series.logName(0).startsWith(ServiceOperation.INTERNAL_PREFIX)) {
-                throw ServiceException.refused("the Kafka port owns the logs below " + ServiceOperation.INTERNAL_PREFIX
-                        + "; choose another name");
-            }
+            var target = new LogSeries(newName, Command.ANY_LOG, log.partitions());
             long nowMs = leader.nowMs();
             var undelete = new Command.Undelete(
                     logId, newName, keepExpired || log.expiresMs() <= nowMs, log.sealsMs() <= nowMs);
-            LogInfo _ = wait.forChange(call, guard.publish(call.caller(), series, () -> leader.change(undelete)));
+            permissions.check(call, log, contents, target, undelete.changes().keySet());
+            if (target.logName(0).startsWith(ServiceOperation.INTERNAL_PREFIX)) {
+                throw ServiceException.refused("the Kafka port owns the logs below " + ServiceOperation.INTERNAL_PREFIX
+                        + "; choose another name");
+            }
+            LogInfo _ =
+                    wait.forChange(call, guard.publish(call.caller(), target, () -> submit(undelete, name, contents)));
             return undelete.changes().keySet();
         });
     }
 
+    /**
+     * Submits an undelete if the deletion is still the one that was checked. The command has only an id, and the log could have come back, got
+     * another name or other contents, and been deleted again. That takes another undelete, so only one at a time may be in flight for an id.
+     */
+    private CompletableFuture<LogInfo> submit(Command.Undelete undelete, String name, DeletedContents checked)
+            throws ServiceException {
+        long id = undelete.id();
+        if (!inFlight.add(id)) {
+            throw changing(name);
+        }
+        try {
+            if (find(name, id).isEmpty() || !replica.deletedLogs().contents(id).equals(Optional.of(checked))) {
+                throw changing(name);
+            }
+            return leader.change(undelete).whenComplete((_, _) -> inFlight.remove(id));
+        } catch (ServiceException | RuntimeException e) {
+            inFlight.remove(id);
+            throw e;
+        }
+    }
+
+    private static ServiceException changing(String name) {
+        return ServiceException.unavailable("another call is bringing back or purging '" + name + "'; try again");
+    }
+
     /** Makes the deletion of a log final. Also succeeds if the log is no longer kept. */
     public void purge(CallContext call, String name, long logId) throws ServiceException {
-        String authorized = call.may(ServiceOperation.PURGE, name + "/0") ? name + "/0" : name;
-        boolean _ = calls.run(call, ServiceOperation.PURGE, authorized, () -> {
-            RecoverableLog log = find(call, name, logId).orElse(null);
+        boolean _ = run(call, ServiceOperation.PURGE, name, () -> {
+            catchUp(call, name);
+            RecoverableLog log = find(name, logId).orElse(null);
             if (log != null) {
-                authorize(call, ServiceOperation.PURGE, log);
+                LogCatalog.authorize(asItWas(call, log), ServiceOperation.PURGE, series(log), 0);
+                // The time keeps the command from purging a later deletion of this log.
                 LogInfo _ = wait.forChange(call, leader.change(new Command.Purge(log.deletedMs(), List.of(logId))));
             }
             return true;
         });
     }
 
-    private Optional<RecoverableLog> find(CallContext call, String name, long logId) throws ServiceException {
+    private void catchUp(CallContext call, String name) throws ServiceException {
         ArgumentChecks.checkLogName(name);
         leader.requireLeader();
         lookup.barrier(call, Consistency.LINEARIZABLE);
+    }
+
+    private Optional<RecoverableLog> find(String name, long logId) {
         return replica.deletedLogs().find(logId).filter(log -> log.name().equals(name));
     }
 }

@@ -63,6 +63,12 @@ public final class TopicNames implements TopicView {
         return governed ? Optional.of(topic) : Optional.empty();
     }
 
+    /** Returns whether a new log of this name would be a partition at once. */
+    boolean wouldBePartition(String log) {
+        int number = LogName.partitionNumber(log);
+        return number >= 0 && !exists(LogName.parent(log)) && number <= count(LogName.parent(log));
+    }
+
     private static boolean isInternal(String name) {
         return (name + "/").startsWith(ServiceOperation.INTERNAL_PREFIX);
     }

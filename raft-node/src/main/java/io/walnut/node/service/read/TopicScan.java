@@ -161,6 +161,7 @@ public final class TopicScan implements AutoCloseable {
             int number = (current + step) % offsets.size();
             LogOffset known = offsets.get(number);
             LogInfo log = replica.find(known.log().id())
+                    .filter(now -> now.name().equals(known.log().name())) // it may be back under another name
                     .orElseThrow(() -> ServiceException.deleted(known.log().name()));
             offsets.set(number, new LogOffset(log, known.offset()));
             if (known.offset() < replica.stableOffset(log)) {
