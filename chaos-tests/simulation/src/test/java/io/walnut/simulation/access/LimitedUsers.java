@@ -8,10 +8,12 @@ import io.walnut.node.security.Principal;
 import io.walnut.node.security.StoredPassword;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.log.TopicName;
 import io.walnut.simulation.access.Rights.Effect;
 import io.walnut.simulation.access.Rights.Verdict;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.ModelDeletions;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
@@ -96,6 +98,9 @@ public final class LimitedUsers implements Activity {
         if (random.nextInt(4) == 0) {
             fillGap(random);
         }
+        if (random.nextInt(3) == 0) {
+            recover(random);
+        }
     }
 
     private void prepareLogs(RandomGenerator random) throws Exception {
@@ -143,6 +148,30 @@ public final class LimitedUsers implements Activity {
                             "creates " + first,
                             needs,
                             (service, call) -> service.logs().create(call, first, Map.of(), false, 1)));
+        }
+    }
+
+    /** Lets a user bring back or purge a log or a topic, with rules that lack at most one permission. */
+    private void recover(RandomGenerator random) throws Exception {
+        String name = Scene.pick(random, List.of(ServiceAttempts.TOPIC, ServiceAttempts.LOG));
+        owner.awaitEarlierCalls();
+        var _ = owner.call((node, call) -> {
+            node.service().topics().delete(call, TopicName.of(name));
+            return true;
+        });
+        owner.awaitEarlierCalls();
+        List<ModelDeletions.Deleted> all = model.deletions.all().stream()
+                .filter(deleted -> deleted.name().equals(name))
+                .toList();
+        if (!all.isEmpty()) {
+            String lacking = Scene.pick(random, List.of("", "", "read", "delete", "create"));
+            var rule = new Rights.FileRule(
+                    "anyone",
+                    name + Scene.pick(random, List.of("", "", "*", "/0")),
+                    Stream.of("read", "delete", "create")
+                            .filter(verb -> !verb.equals(lacking))
+                            .toList());
+            make(random, admin.write(List.of(rule)), service.recovering(random, Scene.pick(random, all)));
         }
     }
 

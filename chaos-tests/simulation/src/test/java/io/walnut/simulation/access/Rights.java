@@ -5,6 +5,7 @@ import io.walnut.node.security.Acl;
 import io.walnut.node.security.Acl.Operation;
 import io.walnut.node.security.Acl.ResourceType;
 import io.walnut.simulation.cluster.ScriptedGroup;
+import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.topic.ModelTopic;
 import java.util.EnumSet;
 import java.util.List;
@@ -132,6 +133,15 @@ final class Rights {
 
     boolean may(Effect effect, String log) {
         return decide(effect, log, ModelTopic.of(group, log, index).orElse(log));
+    }
+
+    /** For logs as they were just before the entry that deleted them. */
+    Verdict onDeleted(Effect effect, List<ModelLog> logs, long deletedIndex) {
+        return Verdict.of(logs.stream()
+                .allMatch(log -> decide(
+                        effect,
+                        log.name,
+                        ModelTopic.of(group, log.name, deletedIndex - 1).orElse(log.name))));
     }
 
     /** For a log that does not exist, and would be a partition if it has a number. */

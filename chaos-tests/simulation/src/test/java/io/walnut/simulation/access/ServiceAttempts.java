@@ -24,6 +24,7 @@ import io.walnut.node.service.read.ReadSpec;
 import io.walnut.node.service.topic.TopicSummary;
 import io.walnut.simulation.access.Rights.Effect;
 import io.walnut.simulation.access.Rights.Verdict;
+import io.walnut.simulation.model.ModelDeletions;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.topic.GrowingMap;
@@ -266,6 +267,32 @@ record ServiceAttempts(Scene scene) {
                                 "removes no password",
                                 rights -> rights.onCluster(Operation.ALTER),
                                 (service, call) -> service.access().changePasswords(call, List.of(), List.of()))));
+    }
+
+    /** See "Permissions" in docs/operate/recovery.md. A purge of a log that is gone already succeeds, and changes nothing. */
+    Attempt recovering(RandomGenerator random, ModelDeletions.Deleted deleted) {
+        String name = deleted.name();
+        ModelLog first = deleted.logs().getFirst();
+        long index = first.deletedIndex;
+        Function<Rights, Verdict> deletes =
+                rights -> first.purgeWasDue ? Verdict.EITHER : rights.onDeleted(Effect.DELETE, deleted.logs(), index);
+        if (random.nextInt(3) == 0) {
+            return change("purges " + name, deletes, (service, call) -> {
+                scene.model.deletions.purgedByHand.add(first);
+                service.deletedLogs().purge(call, name, first.id);
+            });
+        }
+        boolean taken = !new ModelTopic(scene.group, name).logs().isEmpty();
+        return change(
+                "brings back " + name,
+                rights -> deletes.apply(rights)
+                        .and(rights.onDeleted(Effect.READ, deleted.logs(), index))
+                        .and(
+                                taken
+                                        ? Verdict.EITHER
+                                        : Verdict.of(deleted.logs().stream()
+                                                .allMatch(log -> rights.mayOnNew(Effect.CREATE, log.name)))),
+                (service, call) -> service.deletedLogs().undelete(call, name, first.id, name, false));
     }
 
     private Attempt consuming(RandomGenerator random) {

@@ -94,11 +94,10 @@ public final class ModelDeletions {
                 List<ModelLog> logs = byId.remove(id).logs;
                 long ageMs =
                         model.nowMs + model.clocks.slackSince(logs.getFirst().deletedIndex) - logs.getFirst().deletedMs;
+                logs.getFirst().purgeWasDue = mayPurge.test(
+                        ageMs, logs.stream().flatMap(ModelLog::live).anyMatch(ModelRecord::isArchived));
                 check(
-                        purgedByHand.contains(logs.getFirst())
-                                || mayPurge.test(
-                                        ageMs,
-                                        logs.stream().flatMap(ModelLog::live).anyMatch(ModelRecord::isArchived)),
+                        purgedByHand.contains(logs.getFirst()) || logs.getFirst().purgeWasDue,
                         "a deletion can be undone for the stated time",
                         () -> logs.getFirst().name + " is purged after " + ageMs + " ms");
                 for (ModelLog log : logs) {

@@ -41,6 +41,9 @@ public final class ModelLog {
     /** Whether it is deleted, but can be brought back with all its records. */
     public boolean recoverable;
 
+    /** Whether its deletion has become final at a time when the leader could have decided that by itself. */
+    public boolean purgeWasDue;
+
     /** When it was created or last brought back. */
     public long namedIndex;
 
