@@ -373,6 +373,11 @@ public final class Wal implements AutoCloseable {
         return engine.stats();
     }
 
+    /** Like {@link #stats}, which waits for the disk while segments change. Empty if that takes longer than {@code timeout}. */
+    public Optional<WalStats> tryStats(Duration timeout) {
+        return engine.tryStats(timeout);
+    }
+
     /** Returns how many sealed segments are open; see {@link WalOptions#openSegments}. */
     public int openSegments() {
         return engine.openSegments();

@@ -63,35 +63,36 @@ public final class WalMetrics implements WalObserver {
 
     @Override
     public void opened(Wal wal) {
+        LatestStats latest = new LatestStats(wal);
         double recoverySeconds = wal.recoveryReport().nanos() / NANOS_PER_SECOND;
-        gauge(wal, "recovery_seconds", stats -> recoverySeconds);
+        gauge(latest, "recovery_seconds", stats -> recoverySeconds);
         boolean ring = wal.backend().backend() == Backend.IO_URING;
-        gauge(wal, "backend_io_uring", stats -> ring ? 1 : 0);
-        counter(wal, "written_bytes", WalStats::bytesWritten);
-        counter(wal, "appended_records", WalStats::recordsAppended);
-        counter(wal, "appended_batches", WalStats::batchesAppended);
-        counter(wal, "segments_begun", WalStats::rolls);
-        gauge(wal, "segments", WalStats::segments);
-        gauge(wal, "open_segments", _ -> wal.openSegments());
-        gauge(wal, "disk_bytes", WalStats::bytesOnDisk);
-        gauge(wal, "active_segment_bytes", WalStats::activeSegmentBytes);
-        gauge(wal, "waiting_bytes", WalStats::bytesInFlight);
-        gauge(wal, "writes_in_flight", WalStats::writesInFlight);
-        counter(wal, "scrubbed_bytes", stats -> stats.scrub().bytes());
-        counter(wal, "scrub_passes", stats -> stats.scrub().passes());
-        counter(wal, "scrub_findings", stats -> stats.scrub().findings());
-        gauge(wal, "scrub_lsn", stats -> stats.scrub().passLsn());
-        gauge(wal, "scrub_last_pass_seconds", stats -> stats.scrub().nanosOfLastPass() / NANOS_PER_SECOND);
-        gauge(wal, "scrub_since_last_pass_seconds", stats -> stats.scrub().nanosSinceLastPass() / NANOS_PER_SECOND);
-        gauge(wal, "start_lsn", WalStats::startLsn);
-        gauge(wal, "durable_lsn", WalStats::durableLsn);
-        gauge(wal, "end_lsn", WalStats::endLsn);
-        counter(wal, "contended_appends", WalStats::contendedAppends);
-        counter(wal, "buffers_reused", WalStats::buffersReused);
-        counter(wal, "buffers_allocated", WalStats::buffersMade);
-        gauge(wal, "lock_contention_ratio", stats -> ratio(stats.contendedAppends(), stats.batchesAppended()));
+        gauge(latest, "backend_io_uring", stats -> ring ? 1 : 0);
+        counter(latest, "written_bytes", WalStats::bytesWritten);
+        counter(latest, "appended_records", WalStats::recordsAppended);
+        counter(latest, "appended_batches", WalStats::batchesAppended);
+        counter(latest, "segments_begun", WalStats::rolls);
+        gauge(latest, "segments", WalStats::segments);
+        gauge(latest, "open_segments", _ -> wal.openSegments());
+        gauge(latest, "disk_bytes", WalStats::bytesOnDisk);
+        gauge(latest, "active_segment_bytes", WalStats::activeSegmentBytes);
+        gauge(latest, "waiting_bytes", WalStats::bytesInFlight);
+        gauge(latest, "writes_in_flight", WalStats::writesInFlight);
+        counter(latest, "scrubbed_bytes", stats -> stats.scrub().bytes());
+        counter(latest, "scrub_passes", stats -> stats.scrub().passes());
+        counter(latest, "scrub_findings", stats -> stats.scrub().findings());
+        gauge(latest, "scrub_lsn", stats -> stats.scrub().passLsn());
+        gauge(latest, "scrub_last_pass_seconds", stats -> stats.scrub().nanosOfLastPass() / NANOS_PER_SECOND);
+        gauge(latest, "scrub_since_last_pass_seconds", stats -> stats.scrub().nanosSinceLastPass() / NANOS_PER_SECOND);
+        gauge(latest, "start_lsn", WalStats::startLsn);
+        gauge(latest, "durable_lsn", WalStats::durableLsn);
+        gauge(latest, "end_lsn", WalStats::endLsn);
+        counter(latest, "contended_appends", WalStats::contendedAppends);
+        counter(latest, "buffers_reused", WalStats::buffersReused);
+        counter(latest, "buffers_allocated", WalStats::buffersMade);
+        gauge(latest, "lock_contention_ratio", stats -> ratio(stats.contendedAppends(), stats.batchesAppended()));
         gauge(
-                wal,
+                latest,
                 "buffer_pool_hit_ratio",
                 stats -> ratio(stats.buffersReused(), stats.buffersReused() + stats.buffersMade()));
     }
@@ -100,19 +101,19 @@ public final class WalMetrics implements WalObserver {
         return all == 0 ? 0 : (double) some / all;
     }
 
-    private void counter(Wal wal, String word, ToLongFunction<WalStats> value) {
+    private void counter(LatestStats latest, String word, ToLongFunction<WalStats> value) {
         registry.remove(name(word)); // in case it belongs to a log that was open before
         registry.register(name(word), new Counter() {
             @Override
             public long getCount() {
-                return value.applyAsLong(wal.stats());
+                return value.applyAsLong(latest.get());
             }
         });
     }
 
-    private void gauge(Wal wal, String word, ToDoubleFunction<WalStats> value) {
+    private void gauge(LatestStats latest, String word, ToDoubleFunction<WalStats> value) {
         registry.remove(name(word));
-        registry.register(name(word), (Gauge<Double>) () -> value.applyAsDouble(wal.stats()));
+        registry.register(name(word), (Gauge<Double>) () -> value.applyAsDouble(latest.get()));
     }
 
     @Override

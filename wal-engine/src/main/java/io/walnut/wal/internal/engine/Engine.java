@@ -414,6 +414,22 @@ public final class Engine {
         }
     }
 
+    public Optional<WalStats> tryStats(Duration timeout) {
+        try {
+            if (!state.mutex.tryLock(timeout.toNanos(), TimeUnit.NANOSECONDS)) {
+                return Optional.empty();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return Optional.empty();
+        }
+        try {
+            return Optional.of(stats());
+        } finally {
+            state.mutex.unlock();
+        }
+    }
+
     // ---- closing
 
     public void close() throws WalException {
