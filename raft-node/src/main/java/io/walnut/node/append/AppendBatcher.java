@@ -323,12 +323,15 @@ public final class AppendBatcher<R> implements AutoCloseable {
         }
     }
 
-    /** Fails appends whose deadline has passed. An entry in flight still counts against the limits until it ends. */
+    /** Fails appends whose deadline has passed, and all if the log has stalled. An entry in flight still counts against the limits until it ends. */
     private void expire() {
         List<Runnable> answers = new ArrayList<>();
         List<PendingAppend<R>> admitted = new ArrayList<>();
         lock.lock();
         try {
+            if (log.isStalled()) {
+                abandon(answers);
+            }
             long now = nanoClock.getAsLong();
             for (Iterator<PendingAppend<R>> each = waiting.iterator(); each.hasNext(); ) {
                 PendingAppend<R> pending = each.next();
@@ -381,6 +384,33 @@ public final class AppendBatcher<R> implements AutoCloseable {
         }
     }
 
+    /** Called with the lock held. */
+    private void abandon(List<Runnable> answers) {
+        String why = "this node makes no progress; ask another node. The append ";
+        for (Entry<R> entry : inFlight) {
+            for (PendingAppend<R> pending : entry.batches()) {
+                if (!pending.answer.isDone()) {
+                    answers.add(
+                            () -> refuse(pending, Reason.OUTCOME_UNKNOWN, why + "may have been applied, or still be"));
+                }
+            }
+        }
+        for (PendingAppend<R> pending : removeUnsent()) {
+            answers.add(() -> refuse(pending, Reason.NOT_SENT_IN_TIME, why + "was not sent to the log"));
+        }
+    }
+
+    /** Called with the lock held. */
+    private List<PendingAppend<R>> removeUnsent() {
+        List<PendingAppend<R>> unsent = new ArrayList<>(gathered);
+        unsent.addAll(waiting);
+        gathered.forEach(pending -> admittedBytes -= pending.sizeBytes());
+        gathered.clear();
+        waiting.clear();
+        waitingBytes = 0;
+        return unsent;
+    }
+
     private void refuse(PendingAppend<R> pending, Reason reason, String message) {
         if (pending.answer.completeExceptionally(new AppendRefusedException(reason, message))) {
             metrics.appendsRefused.inc();
@@ -408,17 +438,12 @@ public final class AppendBatcher<R> implements AutoCloseable {
     /** Refuses new appends and those not yet passed to the log. The others are answered when their entries end. */
     @Override
     public void close() {
-        List<PendingAppend<R>> left = new ArrayList<>();
+        List<PendingAppend<R>> left;
         lock.lock();
         try {
             stopping = true;
             timer.shutdownNow();
-            left.addAll(gathered);
-            left.addAll(waiting);
-            gathered.forEach(pending -> admittedBytes -= pending.sizeBytes());
-            gathered.clear();
-            waiting.clear();
-            waitingBytes = 0;
+            left = removeUnsent();
             signalIfIdle();
         } finally {
             lock.unlock();

@@ -11,9 +11,9 @@ public final class AppendRefusedException extends Exception {
     public enum Reason {
         /** Not appended, because too many bytes were in flight. */
         OVERLOADED,
-        /** Not appended, because its deadline passed before it was passed to the log. */
+        /** Not appended, because its deadline passed or the log stalled before it was passed to the log. */
         NOT_SENT_IN_TIME,
-        /** Passed to the log, but not applied by its deadline. It may still be. */
+        /** Passed to the log, but not applied by its deadline or before the log stalled. It may still be. */
         OUTCOME_UNKNOWN,
         /** Not appended, because the node is stopping. */
         STOPPING

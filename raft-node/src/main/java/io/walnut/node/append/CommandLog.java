@@ -55,6 +55,11 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
         group.sync();
     }
 
+    @Override
+    public boolean isStalled() {
+        return group.isStalled();
+    }
+
     /**
      * Writes a command as an entry of its own. The future completes when the entry is applied. It fails with a {@link
      * CommandRefusedException}, or like the future of {@link GroupWrites#submit}.

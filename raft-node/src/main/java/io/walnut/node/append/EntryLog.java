@@ -23,4 +23,9 @@ public interface EntryLog<R> {
 
     /** Makes the appended entries durable on this node. Blocks. Several threads may call it, also during an append. */
     default void sync() {}
+
+    /** Whether the log has stopped making progress, so that no append should wait for its deadline. Must not block. */
+    default boolean isStalled() {
+        return false;
+    }
 }

@@ -181,7 +181,10 @@ public enum Metric {
     WALNUT_DISK_SIZE_BYTES(STORAGE, GAUGE, "Size of the file system of the data directory."),
     WALNUT_DISK_FREE_BYTES(STORAGE, GAUGE, "Free space on the file system of the data directory."),
     WALNUT_STORAGE_FULL(STORAGE, GAUGE, "1 while the disk has no free space for the next segment."),
-    WALNUT_STORAGE_SLOW(STORAGE, GAUGE, "1 while the disk hangs, or is much slower than those of the other nodes."),
+    WALNUT_STORAGE_SLOW(
+            STORAGE,
+            GAUGE,
+            "1 while the disk hangs or is much slower than those of the other nodes, or the node has stalled."),
     WALNUT_RAFT_SNAPSHOT_INDEX(STORAGE, GAUGE, "Last entry in the latest snapshot, or -1."),
     WALNUT_SNAPSHOT_AGE_SECONDS(
             STORAGE, GAUGE, "Time since the latest snapshot was taken or received. Absent until there is one."),

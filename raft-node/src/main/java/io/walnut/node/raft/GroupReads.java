@@ -1,6 +1,7 @@
 package io.walnut.node.raft;
 
 import io.walnut.node.raft.health.MemberWatch;
+import io.walnut.node.raft.health.WaitingCalls;
 import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.raft.transport.ReadIndex;
@@ -22,19 +23,22 @@ public final class GroupReads {
     private final MemberWatch watch;
     private final GroupStorage storage;
     private final RequestFailures failures;
+    private final WaitingCalls calls;
 
     GroupReads(
             RaftServer.Division division,
             AppliedSignal applied,
             MemberWatch watch,
             GroupStorage storage,
-            RequestFailures failures) {
+            RequestFailures failures,
+            WaitingCalls calls) {
         this.division = division;
         this.readIndex = new ReadIndex(division);
         this.applied = applied;
         this.watch = watch;
         this.storage = storage;
         this.failures = failures;
+        this.calls = calls;
     }
 
     /**
@@ -47,7 +51,8 @@ public final class GroupReads {
     public CompletableFuture<Long> readBarrier() {
         return readIndex
                 .find()
-                .thenCompose(index -> Applier.whenApplied(division, index))
+                .thenCompose(index ->
+                        calls.watch(Applier.whenApplied(division, index).copy(), false))
                 .handle((_, failure) -> {
                     if (failure != null) {
                         throw new CompletionException(

@@ -145,6 +145,7 @@ final class GroupStart {
         this.health = new MemberHealth(
                 nodeId,
                 options.placement(),
+                options.electionTimeout(),
                 freeSpace,
                 syncs,
                 storage.maintenance(),
@@ -259,7 +260,8 @@ final class GroupStart {
 
     private RaftGroupNode startOnRatis(RaftServer server, RaftServer.Division division) {
         Leadership leadership = new Leadership(server, division);
-        MemberWatch watch = new MemberWatch(options.nodeId(), options.electionTimeout(), health.disk());
+        MemberWatch watch =
+                new MemberWatch(options.nodeId(), options.electionTimeout(), health.disk(), health.stalls());
         IndexThread index = state instanceof LogsState logs
                 ? new IndexThread(options.nodeId(), logs, storage.snapshots(), freeSpace::freeBytes)
                 : null;
@@ -279,7 +281,8 @@ final class GroupStart {
                 health,
                 watch,
                 new LeadershipPolicy(leadership),
-                new AlarmWatch(division, health, node.writes()::hasFutureTime));
+                new AlarmWatch(division, health, node.writes()::hasFutureTime),
+                node.waitingCalls());
 
         if (GroupKind.of(options.groupId()) != GroupKind.EMBEDDED) {
             new PeriodicTask("check the membership", () -> members.poll(changes))
@@ -303,7 +306,8 @@ final class GroupStart {
             node.progress().updateRetention(retention);
         });
         lessOftenWhenIdle(FreeSpaceMonitor.POLL_INTERVAL, watch, "check the free disk space", freeSpace::poll);
-        lessOftenWhenIdle(HealthMonitor.POLL_INTERVAL, watch, "check the members and alarms", monitor::poll);
+        lessOftenWhenIdle(HealthMonitor.POLL_INTERVAL, watch, "check this member", monitor::poll);
+        lessOftenWhenIdle(HealthMonitor.POLL_INTERVAL, watch, "update the alarms", monitor::report);
         every(SECOND, "stand for election again", () -> standAgainAfterVoteFailure(division));
         if (index != null) {
             index.start();

@@ -6,6 +6,7 @@ import io.walnut.node.raft.health.MemberHealth;
 import io.walnut.node.raft.health.MemberWatch;
 import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.health.TermAndRole;
+import io.walnut.node.raft.health.WaitingCalls;
 import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.members.Member;
@@ -49,6 +50,7 @@ public final class RaftGroupNode implements AutoCloseable {
     private final RaftOptions options;
     private final RaftServer server;
     private final RaftServer.Division division;
+    private final WaitingCalls waitingCalls;
     private final GroupWrites writes;
     private final GroupReads reads;
     private final ExpiryClock expiryClock;
@@ -93,9 +95,10 @@ public final class RaftGroupNode implements AutoCloseable {
         this.indexThread = indexThread;
         this.logs = parts.state instanceof LogsState state ? new LogView(state, storage::batches) : null;
         RequestFailures failures = new RequestFailures(division, () -> watchdog.hasFailed() || closed.get());
-        this.writes = new GroupWrites(division, options, failures, logs);
+        this.waitingCalls = new WaitingCalls(options.nodeId(), health.stalls()::isStalled);
+        this.writes = new GroupWrites(division, options, failures, waitingCalls, logs);
         this.expiryClock = new ExpiryClock(division, writes.clock(), options.environment());
-        this.reads = new GroupReads(division, parts.applied, watch, storage, failures);
+        this.reads = new GroupReads(division, parts.applied, watch, storage, failures, waitingCalls);
         this.snapshots = new GroupSnapshots(division, stateMachine, storage, parts.freeSpace);
     }
 
@@ -128,6 +131,10 @@ public final class RaftGroupNode implements AutoCloseable {
 
     public GroupReads reads() {
         return reads;
+    }
+
+    WaitingCalls waitingCalls() {
+        return waitingCalls;
     }
 
     public ExpiryClock expiryClock() {
@@ -295,6 +302,7 @@ public final class RaftGroupNode implements AutoCloseable {
             watchdog.disarm();
             storage().stop();
             timer.shutdownNow();
+            writes.close();
             try (var _ = indexThread) {
                 server.close();
                 awaitDivisionClosed();

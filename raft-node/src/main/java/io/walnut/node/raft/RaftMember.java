@@ -50,6 +50,11 @@ public interface RaftMember {
 
     boolean isReadyLeader();
 
+    /** Whether this member has stopped making progress as a leader, so that nothing should wait for it. */
+    default boolean isStalled() {
+        return false;
+    }
+
     Optional<String> leader();
 
     long term();

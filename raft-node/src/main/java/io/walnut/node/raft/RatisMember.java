@@ -68,6 +68,11 @@ public record RatisMember(RaftGroupNode group, Environment environment) implemen
     }
 
     @Override
+    public boolean isStalled() {
+        return group.health().stalls().isStalled();
+    }
+
+    @Override
     public Optional<String> leader() {
         return group.leader();
     }

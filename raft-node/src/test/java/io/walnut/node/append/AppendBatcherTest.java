@@ -44,6 +44,12 @@ class AppendBatcherTest {
 
         private @Nullable Error planted;
         volatile int synced;
+        volatile boolean stalled;
+
+        @Override
+        public boolean isStalled() {
+            return stalled;
+        }
 
         @Override
         public CompletableFuture<List<Long>> append(List<AppendItem> batches, @Nullable AppendTrace trace) {
@@ -328,6 +334,25 @@ class AppendBatcherTest {
         now.addAndGet(SharedSync.GAP.toNanos());
         log.apply(100);
         assertThat(log.entries).as("after one quick entry").hasSize(100 + 5);
+    }
+
+    @Test
+    void aStalledLogEndsAllAppendsBeforeTheirDeadlines() {
+        append(0, 10);
+        CompletableFuture<Long> inFlight = append(1, 10);
+        CompletableFuture<Long> gathered = append(2, 900);
+        append(3, 800);
+        CompletableFuture<Long> waiting = append(4, 900);
+
+        log.stalled = true;
+
+        assertThat(refusal(inFlight)).isEqualTo(Reason.OUTCOME_UNKNOWN);
+        assertThat(refusal(gathered)).isEqualTo(Reason.NOT_SENT_IN_TIME);
+        assertThat(refusal(waiting)).isEqualTo(Reason.NOT_SENT_IN_TIME);
+        log.apply(0);
+        log.apply(1);
+        assertThat(log.entries).hasSize(2);
+        assertThat(batcher.inFlightBytes()).isZero();
     }
 
     @Test

@@ -1,22 +1,29 @@
 package io.walnut.node.raft.health;
 
 import io.walnut.node.raft.members.Membership;
+import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.raft.transport.MemberReading;
+import io.walnut.node.raft.transport.Successors;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
 import org.apache.ratis.server.RaftServer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The periodic task that updates the health of this member, applies the {@link LeadershipPolicy} and updates the alarms. It must work
- * while the disk hangs, so it neither accesses the disk nor waits for a lock that is held during disk access.
+ * The periodic tasks that watch this member. {@link #poll} updates its health and applies the {@link LeadershipPolicy}. It must work while
+ * the disk hangs, so it neither accesses the disk nor waits for a lock that is held during disk access. It does not even log, because the
+ * output may be a file on that disk. {@link #report} logs, and updates the alarms.
  */
 public final class HealthMonitor {
     public static final Duration POLL_INTERVAL = Duration.ofMillis(50);
+
+    /** Shorter calls to the disk do not explain a wait. */
+    private static final Duration SLOW_CALL = Duration.ofMillis(500);
 
     private static final Logger LOG = LoggerFactory.getLogger(HealthMonitor.class);
 
@@ -27,6 +34,9 @@ public final class HealthMonitor {
     private final MemberWatch watch;
     private final LeadershipPolicy policy;
     private final AlarmWatch alarms;
+    private final WaitingCalls calls;
+
+    private volatile @Nullable RaftStatus latest;
 
     public HealthMonitor(
             RaftServer.Division division,
@@ -35,7 +45,8 @@ public final class HealthMonitor {
             MemberHealth health,
             MemberWatch watch,
             LeadershipPolicy policy,
-            AlarmWatch alarms) {
+            AlarmWatch alarms,
+            WaitingCalls calls) {
         this.division = division;
         this.status = status;
         this.membership = membership;
@@ -43,22 +54,44 @@ public final class HealthMonitor {
         this.watch = watch;
         this.policy = policy;
         this.alarms = alarms;
+        this.calls = calls;
+        Successors.refuseLeadershipWhile(division, watch::hangs);
     }
 
     /** Call this from one thread, every {@link #POLL_INTERVAL} unless the member is idle. */
     public void poll() {
         try {
             RaftStatus now = status.get();
+            latest = now;
             if (now.healthy()) {
                 long nowNanos = System.nanoTime();
-                watch.poll(nowNanos, now);
+                watch.poll(nowNanos, observation(now));
                 policy.poll(nowNanos, situation(now));
+                calls.endIfStalled();
             }
         } catch (RuntimeException e) {
             // The group is being closed, or its role changed while the status was read.
             LOG.debug("cannot read the status of this member; retrying", e);
         }
+    }
+
+    /** Call this as often as {@link #poll}, from another thread. */
+    public void report() {
+        RaftStatus now = latest;
+        if (now != null && now.healthy()) {
+            watch.log(System.nanoTime(), now);
+        }
         alarms.poll(System.nanoTime());
+    }
+
+    private StallDetector.Observation observation(RaftStatus now) {
+        return new StallDetector.Observation(
+                now,
+                division.getInfo().isLeader(),
+                division.getInfo().isLeaderReady(),
+                calls.isSubmitting(),
+                ((WalRaftLog) division.getRaftLog()).diskCalls().anyRunsFor(SLOW_CALL),
+                Successors.of(division));
     }
 
     private LeadershipPolicy.Situation situation(RaftStatus now) {
@@ -67,6 +100,7 @@ public final class HealthMonitor {
         MemberReading own = health.asLeader(now.nodeId(), now.commitIndex());
         List<MemberReading> members = new ArrayList<>(FollowerFields.readings(division));
         members.add(own);
-        return new LeadershipPolicy.Situation(now, health.disk().isBehind(), disks, own, members);
+        boolean behind = health.disk().isBehind() || health.stalls().isStalled();
+        return new LeadershipPolicy.Situation(now, behind, disks, own, members);
     }
 }

@@ -1,5 +1,6 @@
 package io.walnut.node.raft.health;
 
+import io.walnut.node.raft.transport.Successors;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -7,15 +8,13 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
-import org.apache.ratis.client.impl.ClientProtoUtils;
-import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.util.JavaUtils;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,6 +28,9 @@ public final class Leadership implements LeadershipPolicy.Handover {
     private final ClientId clientId = ClientId.randomId();
     private final AtomicBoolean transferring = new AtomicBoolean();
 
+    /** The target of the last transfer, if that failed. Appends pause during each attempt, so it gets no other while it is silent. */
+    private volatile String failedTarget = "";
+
     public Leadership(RaftServer server, RaftServer.Division division) {
         this.server = server;
         this.division = division;
@@ -38,11 +40,13 @@ public final class Leadership implements LeadershipPolicy.Handover {
     public void transfer(Duration timeout, Predicate<String> eligible) {
         Optional<String> target = TermAndRole.matchIndexes(division.getInfo()).entrySet().stream()
                 .filter(member -> eligible.test(member.getKey()))
+                .filter(member -> !member.getKey().equals(failedTarget) || Successors.answers(division, failedTarget))
                 .max(Map.Entry.comparingByValue())
                 .map(Map.Entry::getKey);
         if (target.isEmpty()) {
             return;
         }
+        failedTarget = target.get();
         try {
             RaftClientReply reply = server.transferLeadership(new TransferLeadershipRequest(
                     clientId,
@@ -51,6 +55,9 @@ public final class Leadership implements LeadershipPolicy.Handover {
                     CallId.getAndIncrement(),
                     RaftPeerId.valueOf(target.get()),
                     timeout.toMillis()));
+            if (reply.isSuccess()) {
+                failedTarget = "";
+            }
             LOG.info(
                     "{}: leadership to {}: success={}{}",
                     division.getId(),
@@ -92,34 +99,19 @@ public final class Leadership implements LeadershipPolicy.Handover {
      * Asks a follower to stand for election at once. Unlike a transfer, this takes none of this member's locks, which may be held
      * by threads that wait for its disk. The follower asks for votes in a new term, and this member ceases to lead when it learns
      * of that term, or when no other member answers it any more.
-     *
-     * @param matchIndex the last entry that the follower is known to have
      */
     @Override
-    public void askToStand(String follower, long matchIndex) {
-        TermIndex last = division.getRaftLog().getTermIndex(matchIndex);
-        if (last == null) {
-            return;
-        }
-        StartLeaderElectionRequestProto request = StartLeaderElectionRequestProto.newBuilder()
-                .setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(
-                        division.getMemberId(), RaftPeerId.valueOf(follower)))
-                .setLeaderLastEntry(last.toProto())
-                .build();
-        Thread.startVirtualThread(() -> {
-            try {
-                boolean taken = server.getServerRpc()
-                        .startLeaderElection(request)
-                        .getServerReply()
-                        .getSuccess();
-                LOG.info("node={} asks {} to take over leadership: success={}", division.getId(), follower, taken);
-            } catch (IOException | RuntimeException e) {
-                LOG.info(
-                        "node={} cannot ask {} to take over leadership: {}",
-                        division.getId(),
-                        follower,
-                        e.getMessage());
-            }
-        });
+    public void askToStand(String follower) {
+        var _ = Successors.askToStand(division, follower)
+                .whenCompleteAsync(
+                        (taken, failure) -> LOG.info(
+                                "node={} asks {} to take over leadership: {}",
+                                division.getId(),
+                                follower,
+                                failure == null
+                                        ? "success=" + taken
+                                        : JavaUtils.unwrapCompletionException(failure)
+                                                .getMessage()),
+                        HandoverLog.WRITER);
     }
 }

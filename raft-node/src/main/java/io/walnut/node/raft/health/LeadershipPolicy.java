@@ -9,7 +9,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides when a leader gives up leadership because of its own disk, and to whom. {@link #REASONS} is the whole policy. The only other
+ * Decides when a leader gives up leadership because of its own disk or a stall, and to whom. {@link #REASONS} is the whole policy. The only other
  * transfers are requested from outside: by an operator, by a membership change, or by a node that is stopping.
  *
  * <p>One thread calls {@link #poll}, which never blocks.
@@ -20,7 +20,7 @@ public final class LeadershipPolicy {
     /** The two ways to move leadership. Both return at once. */
     public interface Handover {
         /** Asks a follower to stand for election. This works even while the leader's disk hangs. */
-        void askToStand(String follower, long matchIndex);
+        void askToStand(String follower);
 
         /**
          * Starts an orderly transfer to the most advanced of these followers, which spares the appends in flight an unknown outcome.
@@ -33,12 +33,12 @@ public final class LeadershipPolicy {
     /**
      * What a leader knows about its own disk and those of the others.
      *
-     * @param diskBehind see {@link SlowDiskDetector#isBehind}
+     * @param behind see {@link SlowDiskDetector#isBehind} and {@link StallDetector#isStalled}
      * @param own the leader's own health
      * @param members the health of all members, including the leader
      */
     record Situation(
-            RaftStatus status, boolean diskBehind, VoterDisks disks, MemberReading own, List<MemberReading> members) {}
+            RaftStatus status, boolean behind, VoterDisks disks, MemberReading own, List<MemberReading> members) {}
 
     private enum Method {
         /**
@@ -61,7 +61,7 @@ public final class LeadershipPolicy {
     /** The most urgent reason comes first, and only the first one that applies counts. An election takes less than a second. */
     private static final List<Reason> REASONS = List.of(
             new Reason(
-                    "its disk is slow or hangs",
+                    "its disk is slow or hangs, or it makes no progress",
                     LeadershipPolicy::aheadOfLeader,
                     Method.ELECTION,
                     Duration.ofSeconds(1)),
@@ -89,7 +89,7 @@ public final class LeadershipPolicy {
 
     /** Returns the followers that have all entries that a majority without the leader has, the most advanced first. */
     private static List<String> aheadOfLeader(Situation now) {
-        if (!now.diskBehind) {
+        if (!now.behind) {
             return List.of();
         }
         long needed = MemberWatch.storedByOthers(now.status);
@@ -133,7 +133,7 @@ public final class LeadershipPolicy {
             case ELECTION -> {
                 // A follower that does not take over has a problem too, so the next attempt asks another one.
                 String next = successors.get(asked++ % successors.size());
-                handover.askToStand(next, status.matchIndexes().getOrDefault(next, -1L));
+                handover.askToStand(next);
                 yield true;
             }
             case TRANSFER -> handover.startTransfer(successors);
@@ -141,11 +141,11 @@ public final class LeadershipPolicy {
         if (started) {
             hasAttempted = true;
             lastAttemptNanos = nowNanos;
-            LOG.warn(
+            HandoverLog.WRITER.execute(() -> LOG.warn(
                     "node={} hands leadership to one of {}, because {}",
                     status.nodeId(),
                     successors,
-                    reason.description);
+                    reason.description));
         }
     }
 }

@@ -7,6 +7,7 @@ import io.walnut.node.raft.transport.MemberReading;
 import io.walnut.node.raft.transport.Placement;
 import io.walnut.node.security.AccessControl;
 import io.walnut.wal.logs.StateVersion;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -24,6 +25,7 @@ public final class MemberHealth {
     private final AccessControl access;
     final InstantSource clock;
     private final SlowDiskDetector disk;
+    private final StallDetector stalls;
     private final AlarmBoard alarms;
     private final PauseDetector pauses;
 
@@ -34,6 +36,7 @@ public final class MemberHealth {
     public MemberHealth(
             String nodeId,
             Placement placement,
+            Duration electionTimeout,
             FreeSpaceMonitor freeSpace,
             SyncTimes syncs,
             StorageMaintenance maintenance,
@@ -48,6 +51,7 @@ public final class MemberHealth {
         this.access = access;
         this.clock = clock;
         this.disk = new SlowDiskDetector(nodeId, System.nanoTime());
+        this.stalls = new StallDetector(nodeId, electionTimeout, System.nanoTime());
         this.alarms = new AlarmBoard(nodeId);
         this.pauses = new PauseDetector(nodeId);
     }
@@ -63,7 +67,7 @@ public final class MemberHealth {
 
     /** Describes the problem if this member's disk hangs or is much slower than those of the others. Otherwise empty. */
     public Optional<String> slowDisk() {
-        return freeSpace.hanging().or(disk::problem);
+        return freeSpace.hanging().or(disk::problem).or(stalls::problem);
     }
 
     /** If acknowledged entries are missing here or at the leader, says which and what follows from that. Otherwise empty. */
@@ -82,6 +86,10 @@ public final class MemberHealth {
 
     public SlowDiskDetector disk() {
         return disk;
+    }
+
+    public StallDetector stalls() {
+        return stalls;
     }
 
     /** Sets what this member reports about its heap. Reading it from the state here would block while a snapshot is loaded. */

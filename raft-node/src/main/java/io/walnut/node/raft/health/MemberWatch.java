@@ -11,14 +11,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Follows the status of this member: logs leader changes, and detects a slow disk and a log that no longer follows the leader's.
- * One thread calls {@link #poll}; any thread may call the other methods.
+ * Follows the status of this member: detects a slow disk, a stall, and a log that no longer follows the leader's. One thread calls
+ * {@link #poll} and one {@link #log}; any thread may call the other methods.
  */
 public final class MemberWatch {
     private static final Logger LOG = LoggerFactory.getLogger(MemberWatch.class);
 
     private final LeadershipLog leadership;
     private final SlowDiskDetector disk;
+    private final StallDetector stalls;
     private final LeaderContact contact;
 
     private boolean slowBefore;
@@ -26,31 +27,39 @@ public final class MemberWatch {
     private volatile boolean idle;
 
     /** Create this when Ratis has started, so that the time of recovery does not count as time without a leader. */
-    public MemberWatch(String nodeId, Duration electionTimeout, SlowDiskDetector disk) {
+    public MemberWatch(String nodeId, Duration electionTimeout, SlowDiskDetector disk, StallDetector stalls) {
         long now = System.nanoTime();
         this.leadership = new LeadershipLog(nodeId, electionTimeout, now);
         this.disk = disk;
+        this.stalls = stalls;
         this.contact = new LeaderContact(electionTimeout, now);
     }
 
-    void poll(long nowNanos, RaftStatus status) {
-        idle = status.leader().isPresent() && status.lastIndex() == lastIndex && status.appliedIndex() == lastIndex;
+    void poll(long nowNanos, StallDetector.Observation now) {
+        RaftStatus status = now.status();
+        stalls.poll(nowNanos, now);
+        idle = status.leader().isPresent()
+                && status.lastIndex() == lastIndex
+                && status.appliedIndex() == lastIndex
+                && !stalls.isWaiting();
         lastIndex = status.lastIndex();
-        leadership.poll(nowNanos, status.term(), status.leaderId());
-        // A leader cannot lag behind itself. While it takes a long snapshot, appends wait for it and need not fail.
+        // A leader cannot lag behind itself. Whether it applies its entries is for the StallDetector to judge.
         long committed = status.role() == RaftStatus.Role.LEADER
                 ? status.appliedIndex()
                 : Collections.max(status.commitIndexes().values());
         contact.poll(nowNanos, status.leader().isPresent(), status.appliedIndex(), committed);
         disk.poll(nowNanos, status.lastIndex(), status.durableIndex(), storedByOthers(status));
-        boolean slow = disk.problem().isPresent();
+    }
+
+    /** Logs the changes of the leader and of the disk's state. */
+    void log(long nowNanos, RaftStatus status) {
+        leadership.poll(nowNanos, status.term(), status.leaderId());
+        Optional<String> problem = disk.problem().or(stalls::problem);
+        boolean slow = problem.isPresent();
         if (slow != slowBefore) {
             slowBefore = slow;
             if (slow) {
-                LOG.warn(
-                        "node={} storage=slow: {}",
-                        status.nodeId(),
-                        disk.problem().orElse(""));
+                LOG.warn("node={} storage=slow: {}", status.nodeId(), problem.orElse(""));
             } else {
                 LOG.info("node={} storage=ok: the disk keeps up again", status.nodeId());
             }
@@ -77,8 +86,13 @@ public final class MemberWatch {
         return idle;
     }
 
+    /** Whether this member waits for something that the others have done, so that it must not lead. */
+    boolean hangs() {
+        return disk.hangs() || stalls.isStalled();
+    }
+
     /** Says why the applied state may be stale, as the predicate of a sentence about this node. Empty while it keeps up. */
     public Optional<String> stale() {
-        return disk.hangs() ? Optional.of("has a disk that does not answer") : contact.lost();
+        return hangs() ? Optional.of("has a disk that does not answer") : contact.lost();
     }
 }

@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A write that takes longer than {@link #STUCK_AFTER} is reported in any case, also by the only member of a cluster. No other
  * member could do better then, so {@link #isBehind} and {@link #hangs} stay false.
  *
+ * <p>The followers commit without the leader's disk, so a leader can make progress although its writes hang. {@link StallDetector} finds
+ * a leader that makes none.
+ *
  * <p>This class only compares indexes and never accesses the disk. One thread calls {@link #poll}; any thread may call the other
  * methods.
  */
@@ -32,7 +35,7 @@ public final class SlowDiskDetector {
     static final Duration STUCK_AFTER = Duration.ofSeconds(10);
 
     /** The most time that counts between two calls of {@link #poll}, because this process may have been suspended. */
-    private static final long LONGEST_STEP_NANOS = PROMPT.toNanos() * 4 / 5;
+    static final long LONGEST_STEP_NANOS = PROMPT.toNanos() * 4 / 5;
 
     private static final long NONE = -1;
 

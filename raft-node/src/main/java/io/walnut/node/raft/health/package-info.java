@@ -2,8 +2,9 @@
  * Monitors this member and reacts to its problems.
  *
  * <pre>
- *   HealthMonitor (every 50 ms) -> MemberWatch        slow disk, contact with the leader
- *                               -> LeadershipPolicy   moves leadership away from a slow or full disk
+ *   HealthMonitor (every 50 ms) -> MemberWatch        slow disk, stalls, contact with the leader
+ *                               -> LeadershipPolicy   moves leadership away from a stall, or a slow or full disk
+ *                               -> WaitingCalls       ends the calls that wait for a stalled leader
  *                               -> AlarmWatch         the alarms of the cluster
  * </pre>
  *

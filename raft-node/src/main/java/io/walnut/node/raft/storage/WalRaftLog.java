@@ -87,6 +87,7 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
     private final DroppedSegments dropped;
     private final VisibleEntries visible; // changed by the holder of the write lock
     private final FlushIndex flushed;
+    private final DiskCalls diskCalls;
 
     /** Held while the commit index moves. Taken after the write lock. */
     private final Object committing = new Object();
@@ -109,6 +110,7 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
         super(division.memberId(), division.snapshotIndex(), properties);
         this.visible = new VisibleEntries(getName(), wal, damage, environment::nanoTime);
         this.flushed = new FlushIndex(wal, visible, division.commitEvent());
+        this.diskCalls = new DiskCalls(environment::nanoTime);
         this.division = division;
         this.storage = storage;
         this.environment = environment;
@@ -616,7 +618,13 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
     /** Both copies of the vote are durable on return. */
     @Override
     public void persistMetadata(RaftStorageMetadata metadata) throws IOException {
-        votes.persist(metadata);
+        try (var _ = diskCalls.begin()) {
+            votes.persist(metadata);
+        }
+    }
+
+    public DiskCalls diskCalls() {
+        return diskCalls;
     }
 
     /** Returns whether a vote could not be stored since the last call. */

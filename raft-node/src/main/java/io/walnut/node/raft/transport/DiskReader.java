@@ -61,13 +61,15 @@ final class DiskReader {
                 }
                 return new SnapshotInstallation(appender, snapshot).run();
             }
-            TermIndex previous = known != null ? known : appender.getPrevious(first);
-            if (previous == null && first > RaftLog.LEAST_VALID_LOG_INDEX) {
-                return null;
+            try (var _ = appender.log.diskCalls().begin()) {
+                TermIndex previous = known != null ? known : appender.getPrevious(first);
+                if (previous == null && first > RaftLog.LEAST_VALID_LOG_INDEX) {
+                    return null;
+                }
+                boolean atEnd = first >= appender.getRaftLog().getNextIndex();
+                List<Entry> batch = batch(first, maxEntries, this::read);
+                return batch.isEmpty() && !atEnd ? null : new Entries(previous, batch);
             }
-            boolean atEnd = first >= appender.getRaftLog().getNextIndex();
-            List<Entry> batch = batch(first, maxEntries, this::read);
-            return batch.isEmpty() && !atEnd ? null : new Entries(previous, batch);
         } catch (IOException | ExecutionException | RuntimeException e) {
             warn("cannot send what follower " + appender.getFollowerId() + " needs next", e);
         } catch (InterruptedException e) {

@@ -31,7 +31,7 @@ final class FollowerAppender extends LogAppenderBase {
     /** The stream has at most one task here at a time. */
     private final BlockingQueue<Runnable> diskWork = new ArrayBlockingQueue<>(1);
 
-    private final RaftRpcRequestProto header;
+    final RaftRpcRequestProto header;
     private volatile boolean started;
 
     /** Whether the follower has answered with a later term. */

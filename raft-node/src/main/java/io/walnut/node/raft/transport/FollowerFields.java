@@ -43,6 +43,9 @@ public record FollowerFields(
     /** Present while the follower has readers that wait for commits. */
     private static final int HAS_READERS = 7430;
 
+    /** The number of entries that the follower has applied. Releases up to 0.5.0 do not send it. */
+    private static final int APPLIED_END = 7431;
+
     /** Returns an interceptor that adds the current fields to this member's answers. */
     public static PeerCall.Interceptor from(Supplier<FollowerFields> self) {
         return (call, next) -> call.lane() == Lane.DATA
@@ -165,6 +168,24 @@ public record FollowerFields(
                         .mergeVarintField(HAS_READERS, 1)
                         .build())
                 .build();
+    }
+
+    static AppendEntriesReplyProto withApplied(AppendEntriesReplyProto reply, long appliedIndex) {
+        return reply.toBuilder()
+                .mergeUnknownFields(UnknownFieldSet.newBuilder()
+                        .addField(
+                                APPLIED_END,
+                                UnknownFieldSet.Field.newBuilder()
+                                        .addVarint(appliedIndex + 1)
+                                        .build())
+                        .build())
+                .build();
+    }
+
+    /** A follower that does not say what it has applied is assumed to have applied what it has committed. */
+    static long appliedIndexOf(AppendEntriesReplyProto reply) {
+        List<Long> values = reply.getUnknownFields().getField(APPLIED_END).getVarintList();
+        return values.isEmpty() ? reply.getFollowerCommit() : values.getFirst() - 1;
     }
 
     static boolean hasReaders(AppendEntriesReplyProto reply) {

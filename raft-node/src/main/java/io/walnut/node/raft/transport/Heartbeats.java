@@ -31,6 +31,8 @@ final class Heartbeats {
     private volatile long confirmed;
     private volatile boolean failing;
     private volatile @Nullable LastReply last;
+    private long silentUntilNanos = System.nanoTime();
+    private long maySilenceNanos = silentUntilNanos;
 
     /** The version of the state that the follower supports; 0 while it does not answer. */
     private volatile int supportedVersion;
@@ -57,6 +59,35 @@ final class Heartbeats {
         if (wanted.compareAndSet(false, true)) {
             appender.transport.control.execute(this::sendIfWanted);
         }
+    }
+
+    /**
+     * Sends no heartbeat until the follower's election timeout has certainly passed. Ratis checks it only once in each timeout. Some
+     * heartbeats are sent between two silences, so that this leader learns of its successor's term.
+     */
+    void fallSilent() {
+        long now = System.nanoTime();
+        if (now - maySilenceNanos >= 0) {
+            long timeout = Duration.ofMillis(appender.getServer().properties().maxRpcTimeoutMs())
+                    .toNanos();
+            silentUntilNanos = now + 3 * timeout;
+            maySilenceNanos = silentUntilNanos + timeout;
+        }
+    }
+
+    /** The last entry that the follower has applied, according to its last answer; -1 before the first one. Thread-safe. */
+    long appliedIndex() {
+        LastReply latest = last;
+        return latest == null ? -1 : FollowerFields.appliedIndexOf(latest.reply);
+    }
+
+    /** Whether the follower has answered a heartbeat within the longest election timeout. Thread-safe. */
+    boolean answers() {
+        LastReply latest = last;
+        return latest != null
+                && !failing
+                && Duration.ofNanos(System.nanoTime() - latest.answeredNanos).toMillis()
+                        <= appender.getServer().properties().maxRpcTimeoutMs();
     }
 
     /** The number from {@link ReadConfirmations} of the newest heartbeat that the follower has accepted. Thread-safe. */
@@ -119,6 +150,9 @@ final class Heartbeats {
 
     private void send() {
         wanted.set(false);
+        if (System.nanoTime() - silentUntilNanos < 0) {
+            return;
+        }
         long number = appender.transport.reads.numberHeartbeat();
         TermIndex matched = appender.entries.matched();
         AppendEntriesRequestProto request;

@@ -2,7 +2,6 @@ package io.walnut.node.raft.transport;
 
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.LeaderSeam;
-import org.apache.ratis.server.leader.LeaderState;
 
 /**
  * Detects that a leader has been deposed, earlier than Ratis does. Ratis needs a lock to notice it, and that lock may be held for as long
@@ -13,9 +12,7 @@ public final class LaterTerms {
 
     /** Returns whether a member still has the role of a leader, although a follower has answered it with a later term. Never blocks. */
     public static boolean haveDeposed(RaftServer.Division division) {
-        LeaderState leader = LeaderSeam.ready(division);
-        return leader != null
-                && LeaderSeam.appenders(leader).stream()
-                        .anyMatch(each -> each instanceof FollowerAppender own && own.isInLaterTerm);
+        return LeaderSeam.appenders(division).stream()
+                .anyMatch(each -> each instanceof FollowerAppender own && own.isInLaterTerm);
     }
 }

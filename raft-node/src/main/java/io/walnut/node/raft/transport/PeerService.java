@@ -93,6 +93,8 @@ final class PeerService implements PeerCall.Handler {
         WalRaftLog log = (WalRaftLog) division.getRaftLog();
         if (entries.isEmpty()) {
             return server.appendEntriesAsync(forRatis(request, entries))
+                    .thenApply(reply ->
+                            FollowerFields.withApplied(reply, division.getInfo().getLastAppliedIndex()))
                     .thenApply(reply -> log.hasReaders() ? FollowerFields.withReaders(reply) : reply);
         }
         // Runs after the other requests that have arrived, so that one sync serves them all.

@@ -20,6 +20,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -77,6 +78,9 @@ final class PeerTransport implements RaftServerRpc {
     private final Map<Route, PeerLink> links = new ConcurrentHashMap<>();
     private volatile @Nullable PeerPort port;
 
+    /** See {@link Successors#refuseLeadershipWhile}. */
+    volatile BooleanSupplier refusesLeadership = () -> false;
+
     private record Route(RaftPeerId to, Lane lane) {}
 
     PeerTransport(RaftServer server, WalnutRpc.Setup setup) {
@@ -95,7 +99,11 @@ final class PeerTransport implements RaftServerRpc {
 
     @Override
     public void start() throws IOException {
-        PeerCall.Handler handler = new PeerService(server, storing, syncs, reads, setup.roster());
+        PeerService service = new PeerService(server, storing, syncs, reads, setup.roster());
+        PeerCall.Handler handler =
+                call -> call.request() instanceof StartLeaderElectionRequestProto && refusesLeadership.getAsBoolean()
+                        ? CompletableFuture.failedFuture(cannotLead())
+                        : service.handle(call);
         for (PeerCall.Interceptor interceptor : setup.interceptors().reversed()) {
             PeerCall.Handler next = handler;
             handler = call -> interceptor.intercept(call, next);
@@ -176,9 +184,17 @@ final class PeerTransport implements RaftServerRpc {
 
     @Override
     public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
+        if (refusesLeadership.getAsBoolean()) {
+            throw cannotLead();
+        }
         setup.roster().requireCandidacy();
         return setup.roster()
                 .forCounting(await(request.getServerRequest(), Lane.CONTROL, request, RequestVoteReplyProto.class));
+    }
+
+    private IOException cannotLead() {
+        return new IOException(
+                "node " + server.getId() + " does not stand for election while its disk does not answer");
     }
 
     @Override

@@ -43,6 +43,15 @@ public final class LeaderSeam {
                 .orElse(null);
     }
 
+    /** Returns the appenders of a leader, whether it is ready or not. Other members have none. */
+    public static List<LogAppender> appenders(RaftServer.Division division) {
+        return ((RaftServerImpl) division)
+                .getRole()
+                .getLeaderState()
+                .map(leader -> appenders(leader))
+                .orElse(List.of());
+    }
+
     public static List<LogAppender> appenders(LeaderState leader) {
         return ((LeaderStateImpl) leader).getLogAppenders().toList();
     }

@@ -21,8 +21,8 @@ class LeadershipPolicyTest {
     private boolean transferRunning;
     private final LeadershipPolicy policy = new LeadershipPolicy(new LeadershipPolicy.Handover() {
         @Override
-        public void askToStand(String follower, long matchIndex) {
-            attempts.add("ask " + follower + " at " + matchIndex);
+        public void askToStand(String follower) {
+            attempts.add("ask " + follower);
         }
 
         @Override
@@ -51,7 +51,7 @@ class LeadershipPolicyTest {
         diskBehind = true;
         pollFor(Duration.ofSeconds(3));
 
-        assertThat(attempts).containsExactly("ask n3 at 11", "ask n2 at 10", "ask n3 at 11");
+        assertThat(attempts).containsExactly("ask n3", "ask n2", "ask n3");
     }
 
     @Test
@@ -63,7 +63,7 @@ class LeadershipPolicyTest {
         diskBehind = true;
         pollFor(ONE_POLL);
 
-        assertThat(attempts).containsExactly("ask n3 at 11", "ask n3 at 11");
+        assertThat(attempts).containsExactly("ask n3", "ask n3");
     }
 
     @Test
@@ -80,7 +80,7 @@ class LeadershipPolicyTest {
         diskBehind = true;
         lastIndex++;
         pollFor(Duration.ofMillis(1_500));
-        assertThat(attempts).containsExactly("transfer to [n3, n2]", "ask n3 at 11");
+        assertThat(attempts).containsExactly("transfer to [n3, n2]", "ask n3");
     }
 
     @Test
@@ -124,7 +124,7 @@ class LeadershipPolicyTest {
         diskBehind = true;
         pollFor(Duration.ofSeconds(1));
 
-        assertThat(attempts).containsExactly("transfer to [n2, n3]", "ask n3 at 11");
+        assertThat(attempts).containsExactly("transfer to [n2, n3]", "ask n3");
     }
 
     @Test

@@ -12,10 +12,11 @@ import org.junit.jupiter.api.Test;
 class MemberWatchTest {
     private final List<String> asked = new ArrayList<>();
     private final SlowDiskDetector disk = new SlowDiskDetector("n1", System.nanoTime());
-    private final MemberWatch watch = new MemberWatch("n1", Duration.ofMillis(500), disk);
+    private final MemberWatch watch = new MemberWatch(
+            "n1", Duration.ofMillis(500), disk, new StallDetector("n1", Duration.ofMillis(500), System.nanoTime()));
     private final LeadershipPolicy policy = new LeadershipPolicy(new LeadershipPolicy.Handover() {
         @Override
-        public void askToStand(String follower, long matchIndex) {
+        public void askToStand(String follower) {
             asked.add(follower);
         }
 
@@ -47,7 +48,7 @@ class MemberWatchTest {
     private void pollFor(Duration time, RaftStatus status) {
         for (long end = now + time.toNanos(); now < end; ) {
             now += HealthMonitor.POLL_INTERVAL.toNanos();
-            watch.poll(now, status);
+            watch.poll(now, new StallDetector.Observation(status, true, true, false, false, List.of()));
             MemberReading own = new MemberReading("n1", true, true, status.commitIndex(), null);
             VoterDisks disks = new VoterDisks(status.matchIndexes().size() + 1, List.of(), List.of());
             policy.poll(now, new LeadershipPolicy.Situation(status, disk.isBehind(), disks, own, List.of(own)));
