@@ -35,9 +35,12 @@ final class Router {
     /** Asks a node for the members again, and returns at once. */
     volatile Consumer<String> refresh = endpoint -> {};
 
-    private long refreshNanos = System.nanoTime() + REFRESH_NANOS;
+    private final ClientClock clock;
+    private long refreshNanos;
 
-    Router(List<String> endpoints) {
+    Router(List<String> endpoints, ClientClock clock) {
+        this.clock = clock;
+        this.refreshNanos = clock.nanoTime() + REFRESH_NANOS;
         this.given = List.copyOf(endpoints);
         this.endpoints = new ArrayList<>(endpoints);
     }
@@ -93,7 +96,7 @@ final class Router {
     }
 
     private synchronized boolean takeRefresh() {
-        long now = System.nanoTime();
+        long now = clock.nanoTime();
         if (now - refreshNanos < 0) {
             return false;
         }
@@ -104,7 +107,7 @@ final class Router {
     /** A leader that was not listed shows that the members have changed. */
     private synchronized void learnLeader(String endpoint) {
         if (!discovering && !endpoints.contains(endpoint)) {
-            refreshNanos = System.nanoTime();
+            refreshNanos = clock.nanoTime();
         }
         learn(endpoint);
     }

@@ -1211,7 +1211,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
             return new Walnut(
                     new ClusterAccess(
                             over.through(interceptors).withClock(clock),
-                            new Router(endpoints),
+                            new Router(endpoints, clock),
                             deadline,
                             spreadReads,
                             tracer,

@@ -31,7 +31,7 @@ class AppendPipelineTest {
     private final Transport transport = cluster.simulatedTransport();
     private final AppendPipeline pipeline = new AppendPipeline(
             "log",
-            new ClusterAccess(transport, new Router(List.of(NODE)), Duration.ofSeconds(20)),
+            new ClusterAccess(transport, new Router(List.of(NODE), ClientClock.SYSTEM), Duration.ofSeconds(20)),
             timer,
             AppenderOptions.defaults(),
             AfterFailure.CONTINUE,

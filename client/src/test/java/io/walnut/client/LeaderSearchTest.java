@@ -11,7 +11,7 @@ class LeaderSearchTest {
     void aLeaderThatIsElectedDuringTheSearchIsFoundPastANodeThatHangs() throws Exception {
         try (FakeCluster cluster = new FakeCluster(3);
                 Transport transport = cluster.simulatedTransport()) {
-            Router router = new Router(Endpoints.parse(cluster.endpoints()));
+            Router router = new Router(Endpoints.parse(cluster.endpoints()), ClientClock.SYSTEM);
             CompletableFuture<String> found = new CompletableFuture<>();
             cluster.silence("n2:7420");
 

@@ -16,7 +16,7 @@ class MemberDiscoveryTest {
         try (FakeCluster cluster = new FakeCluster(3);
                 Transport transport = new Transport(cluster::channel)) {
             cluster.advertiseUnreachableNames();
-            Router router = new Router(List.of("n1:7420", "n2:7420", "n3:7420"));
+            Router router = new Router(List.of("n1:7420", "n2:7420", "n3:7420"), ClientClock.SYSTEM);
             new MemberDiscovery(transport, router).start();
             await(() -> router.size() == 3
                     && leaderAfter(router, "n1:7420", "inside-n3:7420").equals("n3:7420"));
@@ -28,7 +28,7 @@ class MemberDiscoveryTest {
 
     @Test
     void aLeaderThatWasNotListedMakesTheClientAskForTheMembersAgain() {
-        Router router = new Router(List.of("n1:7420"));
+        Router router = new Router(List.of("n1:7420"), ClientClock.SYSTEM);
         List<String> asked = new ArrayList<>();
         router.refresh = asked::add;
         router.learn("n2:7420");
@@ -49,7 +49,7 @@ class MemberDiscoveryTest {
     /** A node writes addresses as its operator did. */
     @Test
     void addressesThatDifferInCaseOrByTheDefaultPortAreOne() {
-        Router router = new Router(Endpoints.parse("node-1.example,localhost:8420"));
+        Router router = new Router(Endpoints.parse("node-1.example,localhost:8420"), ClientClock.SYSTEM);
         router.reaches("node-1.example:7420", "Node-1.Example:7420");
         router.reaches("localhost:8420", "Node-2.Example");
         router.learn("NODE-1.example");
@@ -64,7 +64,7 @@ class MemberDiscoveryTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "walnut_1:7420", "http://n1:7420", "n1:0", "::1:7420"})
     void anAddressThatCannotBeConnectedToIsNeverAskedNext(String malformed) {
-        Router router = new Router(List.of("n1:7420", "n2:7420"));
+        Router router = new Router(List.of("n1:7420", "n2:7420"), ClientClock.SYSTEM);
         router.learn(malformed);
         router.reaches("n1:7420", malformed);
 
@@ -76,7 +76,7 @@ class MemberDiscoveryTest {
     /** An endpoint that is a load balancer reaches now this node, now that one. */
     @Test
     void endpointThatNoLongerReachesTheLeaderGivesWayToTheAddressOfTheLeader() {
-        Router router = new Router(List.of("balancer:7420"));
+        Router router = new Router(List.of("balancer:7420"), ClientClock.SYSTEM);
         router.reaches("balancer:7420", "n1:7420");
 
         assertThat(leaderAfter(router, "balancer:7420", "n1:7420")).isEqualTo("n1:7420");
