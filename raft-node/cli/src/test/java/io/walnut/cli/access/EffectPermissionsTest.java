@@ -482,6 +482,19 @@ class EffectPermissionsTest {
     }
 
     @Test
+    void anUndeleteCannotRemoveTheLimitOnAgeThatItsNewTopicHas() throws Exception {
+        LogSettings aging = LogSettings.KEEP_ALL.withMaxAge(Duration.ofDays(1));
+        admin.java.partitioned("fleeting").create(2, aging);
+        admin.command("acl add user create,alter,write --topic fleeting");
+        user.java.createLog("free-aging", aging);
+        DeletedLog own = delete("free-aging");
+
+        assertThatThrownBy(() -> user.java.undelete(own, "fleeting/2", true))
+                .hasMessageContaining("'alter' on log 'fleeting/2'");
+        user.java.undelete(own, "fleeting/2");
+    }
+
+    @Test
     void aRightOnANameDoesNotFillANumberedLogThatWillBeNoPartitionOfIt() throws Exception {
         admin.command("acl add user all --topic seller");
         user.java.createLog("free-seller");

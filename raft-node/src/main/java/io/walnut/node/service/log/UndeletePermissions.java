@@ -28,7 +28,7 @@ record UndeletePermissions(LogReplica replica, TopicNames names, ShareQueues sha
         LogCatalog.authorize(before, ServiceOperation.READ, source, 0);
         LogCatalog.authorize(call, ServiceOperation.CREATE, target, 0);
         if (!target.name().equals(source.name())) {
-            checkCopy(call, contents, target);
+            checkCopy(call, contents, target, removed);
         } else if (removed.stream().anyMatch(contents::someHas)) {
             require(
                     before,
@@ -38,7 +38,8 @@ record UndeletePermissions(LogReplica replica, TopicNames names, ShareQueues sha
         }
     }
 
-    private void checkCopy(CallContext call, DeletedContents contents, LogSeries target) throws ServiceException {
+    private void checkCopy(CallContext call, DeletedContents contents, LogSeries target, Set<Setting> removed)
+            throws ServiceException {
         boolean joinsTopic = target.count() == 0 && names.wouldBePartition(target.name());
         CallContext after = call.assumingPartitions(target.count() > 0 || joinsTopic);
         require(after, ServiceOperation.APPEND, target, "puts records under another name");
@@ -63,7 +64,7 @@ record UndeletePermissions(LogReplica replica, TopicNames names, ShareQueues sha
                     target,
                     "puts a seal, settings for web hooks or a queue that holds back retention under another name");
         }
-        if (joinsTopic && lacksSettingOf(LogName.parent(target.name()), contents)) {
+        if (joinsTopic && lacksSettingOf(LogName.parent(target.name()), contents, removed)) {
             require(after, ServiceOperation.ALTER, target, "adds a partition that lacks a setting of its topic");
         }
     }
@@ -85,14 +86,15 @@ record UndeletePermissions(LogReplica replica, TopicNames names, ShareQueues sha
     }
 
     /** A partition that is created can have other values than its topic, but cannot go without one of its settings. */
-    private boolean lacksSettingOf(String topic, DeletedContents contents) {
+    private boolean lacksSettingOf(String topic, DeletedContents contents, Set<Setting> removed) {
         return replica.topics().find(topic).filter(found -> found.state().declared()).stream()
                 .flatMap(found ->
                         SettingValues.of(replica, new LogSeries(topic, found.id(), found.partitions()))
                                 .values()
                                 .entrySet()
                                 .stream())
-                .anyMatch(setting -> setting.getValue() != 0 && !contents.someHas(setting.getKey()));
+                .anyMatch(setting -> setting.getValue() != 0
+                        && (removed.contains(setting.getKey()) || !contents.someHas(setting.getKey())));
     }
 
     private static void require(CallContext call, ServiceOperation operation, LogSeries logs, String reason)
