@@ -174,6 +174,11 @@ public final class LogCommand implements Runnable {
 
         @Override
         protected void run(Walnut walnut) throws IOException {
+            if (prefix.startsWith("@")) {
+                throw new ParameterException(
+                        client.spec.commandLine(),
+                        "no name begins with '" + prefix + "'; if that is a file of arguments, put it before 'log ls'");
+            }
             if (deleted) {
                 client.output.print(
                         terminal,

@@ -11,6 +11,7 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.ParameterException;
 
@@ -20,6 +21,9 @@ import picocli.CommandLine.ParameterException;
  */
 final class ArgumentFile {
     private static final int MAX_BYTES = 1 << 20;
+
+    /** Counts as white space outside quotes, and no argument can contain it. */
+    private static final String LINE_END = "\0";
 
     private ArgumentFile() {}
 
@@ -33,10 +37,20 @@ final class ArgumentFile {
             if (bytes.length > MAX_BYTES) {
                 throw new ParameterException(command, argument + " is too large; expected at most 1 MiB of arguments");
             }
-            return words(StandardCharsets.UTF_8
+            String text = StandardCharsets.UTF_8
                     .newDecoder()
                     .decode(ByteBuffer.wrap(bytes))
-                    .toString());
+                    .toString();
+            // The tokenizer would end an open quotation with its line.
+            List<String> words =
+                    words(text.lines().map(line -> line + LINE_END + "\n").collect(Collectors.joining()));
+            if (words.stream().anyMatch(word -> word.contains(LINE_END))) {
+                throw new ParameterException(
+                        command,
+                        argument
+                                + " has a quotation mark that is not closed in its line; put a value such as O'Brien in double quotes");
+            }
+            return words;
         } catch (CharacterCodingException e) {
             throw new ParameterException(command, argument + " is not UTF-8; save it again in that encoding", e);
         } catch (IOException e) {

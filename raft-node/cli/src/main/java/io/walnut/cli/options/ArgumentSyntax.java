@@ -24,6 +24,10 @@ import picocli.CommandLine.ParameterException;
  */
 final class ArgumentSyntax implements IParameterPreprocessor {
     private static final String END_OF_OPTIONS = "--";
+
+    /** The label of a parameter that holds a program and its arguments. */
+    private static final String PROGRAM = "COMMAND";
+
     private static final int MAX_FILES = 100;
 
     private ArgumentSyntax() {}
@@ -62,6 +66,7 @@ final class ArgumentSyntax implements IParameterPreprocessor {
             }
             Optional<Use> use = option(command, word);
             if (use.isPresent()) {
+                checkNoHelpForProgram(command, use.get().option(), word, position);
                 if (use.get().attached() != null) {
                     checkValue(command, use.get().option(), use.get().attached());
                 } else if (use.get().option().arity().min() > 0 && at > 0) {
@@ -122,6 +127,19 @@ final class ArgumentSyntax implements IParameterPreprocessor {
     private static boolean takesParameter(CommandSpec command, int position) {
         return command.positionalParameters().stream()
                 .anyMatch(parameter -> parameter.index().contains(position));
+    }
+
+    /** Picocli would print the help and exit with 0 before the command could object, as in {@code queue work jobs q grep -h}. */
+    private static void checkNoHelpForProgram(CommandSpec command, OptionSpec option, String word, int position) {
+        if ((option.usageHelp() || option.versionHelp())
+                && command.positionalParameters().stream()
+                        .anyMatch(parameter -> parameter.paramLabel().equals(PROGRAM)
+                                && parameter.index().min() < position)) {
+            throw new ParameterException(
+                    command.commandLine(),
+                    "found '" + word
+                            + "' after the program; put walnut's options first, then --, then the program and its arguments");
+        }
     }
 
     private static void checkValue(CommandSpec command, OptionSpec option, String value) {

@@ -38,6 +38,8 @@ class ArgumentSyntaxTest {
                 "--context demo read a   | write --context=demo",
                 "get a -hello            | unknown option '-hello'; if it is a value, put -- before it",
                 "get a -x                | if '-x' is a value and not an option, put -- before it",
+                "queue work l q grep -h  | found '-h' after the program",
+                "queue work l q sort -V  | found '-V' after the program",
                 "down --dir=             | the path is empty",
                 "get a b @missing        | unexpected argument '@missing'",
                 "get a b -- @pom.xml     | unexpected argument '@pom.xml'",
@@ -72,6 +74,8 @@ class ArgumentSyntaxTest {
         assertThat(refusal(file("loop", "@" + directory.resolve("loop")))).contains("includes itself");
         assertThat(refusal("@" + Files.write(directory.resolve("latin"), new byte[] {'a', (byte) 0xfc})))
                 .contains("is not UTF-8");
+        assertThat(refusal(file("quote", "append a --key O'Brien --header a=b")))
+                .contains("is not closed");
         assertThat(refusal(file("large", " ".repeat((1 << 20) + 1)))).contains("at most 1 MiB");
     }
 
