@@ -181,14 +181,14 @@ final class BackupState implements AutoCloseable {
                         .anyMatch(number -> log.name().equals(series.logName(number)));
     }
 
-    /** Returns the log with this name or, if there is none, the partitions of the topic with this name. */
+    /** Returns the log with this name or, if there is none, the partitions of the topic with this name. Some may be missing until {@link #upgrade}. */
     List<LogInfo> logsOf(String name) {
         return state().logs()
                 .describe(name)
                 .map(List::of)
                 .orElseGet(() -> IntStream.range(0, state().topics().partitions(name))
-                        .mapToObj(number ->
-                                state().logs().describe(name + "/" + number).orElseThrow())
+                        .mapToObj(number -> state().logs().describe(name + "/" + number))
+                        .flatMap(Optional::stream)
                         .toList());
     }
 
@@ -227,10 +227,10 @@ final class BackupState implements AutoCloseable {
         }
     }
 
-    /** Upgrades a finished state to a version that stores topics explicitly. Older versions only guess which logs form a topic. */
+    /** Upgrades a finished state to a version whose topics are stored and have all their partitions. */
     void upgrade() {
         ByteBuffer _ = replicated.apply(
-                Math.max(index() + 1, state().nextLsn()), new Command.Upgrade(StateVersion.WHOLE_RESTORES).encode());
+                Math.max(index() + 1, state().nextLsn()), new Command.Upgrade(StateVersion.WHOLE_TOPICS).encode());
     }
 
     /** Returns the last entry, or -1. */
