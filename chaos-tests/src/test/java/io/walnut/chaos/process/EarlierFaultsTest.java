@@ -8,6 +8,7 @@ import io.walnut.chaos.OldVersion;
 import io.walnut.chaos.cluster.UpgradeCluster;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.client.AppendCondition;
+import io.walnut.client.LogAppend;
 import io.walnut.client.LogInfo;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
@@ -95,6 +96,7 @@ class EarlierFaultsTest {
         String backups = directory.resolve("backups").toString();
         run("backup", "create", backups);
         run("backup", "restore-log", backups, "old", "--as", "orders/1");
+        run("backup", "create", backups);
         appendToOrdersWithAnEpoch();
         Await.await("the old release has ended", () -> !cluster.running("n1"));
 
@@ -105,6 +107,8 @@ class EarlierFaultsTest {
         assertThat(LogContent.of(walnut, "orders/2")).startsWith("orders/2");
         assertThat(LogContent.of(walnut, "orders/1/0")).containsExactly("old/0");
         walnut.append("orders/1", AppendCondition.writerEpoch(1), record("b"));
+        run("backup", "restore-log", backups, "orders", "--as", "copy");
+        assertThat(walnut.list("copy/")).extracting(LogInfo::endOffset).containsExactly(1L, 0L, 1L);
     }
 
     /** Tries several keys, because some belong to the missing partition. */
@@ -141,7 +145,8 @@ class EarlierFaultsTest {
                 run("upgrade", "finalize");
             }
 
-            walnut.append("b", AppendCondition.idempotencyKey("2"), record("java"));
+            walnut.createLog("other");
+            walnut.appendAll(List.of(LogAppend.to("b", record("java")), LogAppend.to("other", record("java"))));
             assertThatThrownBy(
                             () -> kafka.send(new ProducerRecord<>("b", "kafka")).get())
                     .hasCauseInstanceOf(PolicyViolationException.class);

@@ -226,6 +226,11 @@ class RestoreLogTest {
                     .isTrue();
             assertThat(content(walnut, log)).hasSize(2);
         }
+        walnut.delete("payments-old");
+        walnut.undelete(walnut.listDeleted("payments-old").getFirst(), "payments");
+        assertThat(walnut.append("payments", AppendCondition.idempotencyKey("3"), keyed("same"))
+                        .firstOffset())
+                .isEqualTo(2);
     }
 
     @Test

@@ -117,7 +117,7 @@ public sealed interface Result {
         TOPIC_CONFLICT(27),
         /** The idempotency key of a topic has come into use, or has expired, since the records were assigned to partitions. */
         ROUTE_CHANGED(28),
-        /** The batch may be a retry or a new one, because its log has returned. The leader decides this from the result of the command. */
+        /** The batch may be a retry or a new one, because its log was undeleted or restored. Only the leader reports this. */
         AMBIGUOUS_SEQUENCE(29);
 
         private final int code;

@@ -133,7 +133,7 @@ public final class StateVersion {
     /** A restored topic cannot take the name of a partition, and no topic lacks a partition. */
     public static final int WHOLE_TOPICS = 6;
 
-    /** A log stores where it ended when an undelete or a restore returned it. Under another name, it forgets its unnamed producers. */
+    /** A log stores where it ended when an undelete or a restore returned it. Under another name, its unnamed producers begin again. */
     public static final int RETURNED_LOGS = 6;
 
     /** Every member can skip an entry that the group has decided not to apply. */

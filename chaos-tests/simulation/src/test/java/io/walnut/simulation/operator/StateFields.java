@@ -44,6 +44,7 @@ final class StateFields {
             "LogStateMachine.otherCatalogChanges",
             "LogStateMachine.creations",
             "ReturnedLogs.unrecordedUpToMs",
+            "ReturnedLogs.unrecordedEnds",
             "BatchCommands.unpacked",
             "TopicGuess.*",
             "DueLogs.*",

@@ -341,8 +341,7 @@ public final class AppendOperations {
             items.replaceAll(item -> item.withRecordTimes(RecordTimes.UNKNOWN)
                     .withKeys(item.keys().withoutFingerprints()));
         }
-        var result = (Result.Appends)
-                wait.forChange(call, leader.apply(new Command.Transaction(leader.nowMs(), items, moves, settlements)));
+        Result.Appends result = apply(call, new Command.Transaction(leader.nowMs(), items, moves, settlements));
         List<AppendReceipt> receipts = new ArrayList<>(items.size());
         for (int i = 0; i < items.size(); i++) {
             Result.AppendOutcome outcome = result.outcomes().get(i);
@@ -357,6 +356,21 @@ public final class AppendOperations {
             count(batches.get(i), receipts.get(i));
         }
         return receipts;
+    }
+
+    /** The state rejects a mixture of new and repeated batches, but a batch for an undeleted or restored log may only look repeated. */
+    private Result.Appends apply(CallContext call, Command.Transaction transaction) throws ServiceException {
+        try {
+            return (Result.Appends) wait.forChange(call, leader.apply(transaction));
+        } catch (ServiceException.Rejected e) {
+            throw transaction.items().stream()
+                    .filter(item -> e.reason == Result.Reason.MALFORMED
+                            && replica.producers().reusesEarlierSequence(item))
+                    .flatMap(item -> replica.find(item.logId()).stream())
+                    .findFirst()
+                    .map(ServiceException::ambiguousSequence)
+                    .orElse(e);
+        }
     }
 
     /** Returns the encoded size of the parts, without flags and record times. */

@@ -391,7 +391,8 @@ public abstract sealed class ServiceException extends Exception {
         return switch (reason) {
             case LOG_SEALED -> "; append to another log";
             case OUT_OF_SEQUENCE -> "; append through a new appender";
-            case AMBIGUOUS_SEQUENCE -> "; send new records again, and look for repeated ones in the log";
+            case AMBIGUOUS_SEQUENCE ->
+                "; if the records are new, send them again, and otherwise check whether the log has them";
             case OFFSET_MISMATCH -> "; read what has been appended since, and try again";
             case SERIES_CHANGED, STALE_LOOKUP, TOO_MANY_KEYS -> "; try again";
             case KEY_MISMATCH -> "; get the key, and try again";

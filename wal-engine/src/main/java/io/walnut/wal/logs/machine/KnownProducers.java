@@ -33,23 +33,52 @@ public final class KnownProducers {
      * undelete or a restore. The item may be a retry of that batch, or a new one. Call this as soon as the item has been applied.
      */
     public boolean isAmbiguous(Command.AppendItem item, Result.AppendOutcome outcome) {
-        boolean compared = switch (outcome) {
-            case Result.Appended appended -> appended.duplicate();
-            case Result.NotAppended(Result.Rejection why) ->
-                why.reason() == Result.Reason.OUT_OF_SEQUENCE && item.sequence() < why.expected();
-        };
-        LogState log = compared && item.producerId() != 0 ? state.byId.stored(item.logId()) : null;
-        if (log == null) {
+        if (item.producerId() == 0) {
             return false;
         }
-        // Later batches of the same entry may have pushed the repeated one out of the producer's window.
-        if (outcome instanceof Result.Appended repeated && !hasIdempotencyKey(item.keys())) {
-            return precedesReturn(log, repeated.firstOffset(), repeated.timestampMs());
+        return switch (outcome) {
+            case Result.Appended appended -> appended.duplicate() && repeatsEarlierBatch(item, appended);
+            case Result.NotAppended(Result.Rejection why) ->
+                switch (why.reason()) {
+                    case OUT_OF_SEQUENCE -> reusesEarlierSequence(item);
+                    case FENCED -> hasEndedAtReturn(item);
+                    default -> false;
+                };
+        };
+    }
+
+    private boolean repeatsEarlierBatch(Command.AppendItem item, Result.Appended repeated) {
+        if (hasIdempotencyKey(item.keys())) { // the outcome may be that of the key
+            return reusesEarlierSequence(item);
         }
-        return batchAt(log, item.producerId(), item.producerEpoch(), item.sequence())
-                .filter(batch ->
-                        precedesReturn(log, batch.offset(), state.rewinds().visible(batch.timestampMs())))
-                .isPresent();
+        // Later batches of the same entry may have pushed the repeated one out of the producer's window.
+        LogState log = state.byId.stored(item.logId());
+        return log != null && precedesReturn(log, repeated.firstOffset(), repeated.timestampMs());
+    }
+
+    /** Returns whether the item has a sequence that its producer used before the log may have been undeleted or restored. */
+    public boolean reusesEarlierSequence(Command.AppendItem item) {
+        LogState log = state.byId.stored(item.logId());
+        return log != null
+                && batchAt(log, item.producerId(), item.producerEpoch(), item.sequence())
+                        .filter(batch -> precedesReturn(
+                                log, batch.offset(), state.rewinds().visible(batch.timestampMs())))
+                        .isPresent();
+    }
+
+    /** A log that has returned has ended the item's epoch, and no other instance of the producer has begun the next one. */
+    private boolean hasEndedAtReturn(Command.AppendItem item) {
+        LogState log = state.byId.stored(item.logId());
+        return log != null
+                && log.returnOffset() > 0
+                && !item.transactional()
+                && log.readProducers(producers -> {
+                    ProducerState known = producers.get(item.producerId());
+                    return known != null
+                            && !known.isOpened()
+                            && known.nextSequence == 0
+                            && Integer.compareUnsigned(known.epoch, item.producerEpoch()) > 0;
+                });
     }
 
     private static boolean hasIdempotencyKey(KeyChecks keys) {
@@ -58,7 +87,7 @@ public final class KnownProducers {
     }
 
     private boolean precedesReturn(LogState log, long offset, long appendedMs) {
-        return offset < log.returnOffset() || state.returned.mayHaveReturnedSince(log, appendedMs);
+        return offset < log.returnOffset() || state.returned.mayHaveReturnedSince(log, offset, appendedMs);
     }
 
     /** Returns whether the log may have got the record with this sequence under another name, so that it cannot resolve that record. */
@@ -67,7 +96,7 @@ public final class KnownProducers {
         return log != null
                 && batchAt(log, producerId, epoch, sequence)
                         .filter(batch -> state.returned.mayHaveReturnedSince(
-                                log, state.rewinds().visible(batch.timestampMs())))
+                                log, batch.offset(), state.rewinds().visible(batch.timestampMs())))
                         .isPresent();
     }
 

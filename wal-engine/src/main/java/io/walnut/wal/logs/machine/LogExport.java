@@ -28,6 +28,9 @@ public record LogExport(LogStateMachine state) {
         copy.restore(source.startOffset(), source.endOffset(), 0);
         copy.adopt(source, state.rewinds()::visible);
         copy.setKeyScopes(source.keyScopes().isEmpty() ? List.of(source.id) : source.keyScopes());
+        if (!source.originalName().isEmpty()) { // the copy may get that name; see ReturnedLogs
+            copy.restartProducers(producer -> producer.nextSequence == 0, _ -> true);
+        }
         copy.configure(changes);
         copy.queues().values().forEach(queue -> queue.configure(mapped(queue.settings(), deadLetterLog)));
         TopicState topic = source.topic().withSettings(changes);

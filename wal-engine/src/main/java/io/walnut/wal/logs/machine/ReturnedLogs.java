@@ -4,6 +4,8 @@ import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.state.LogState;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Knows which batches a log got before an undelete or a restore returned it. Clients count the sequences of a producer for each name, and
@@ -11,43 +13,60 @@ import java.util.List;
  * The applying thread makes changes, and any thread may read.
  *
  * <p>Version 5 of the state does not store which logs have returned. There, any log may have returned up to the time of the image that this
- * node has loaded, or of the last return that it has applied since.
+ * node has loaded. The node notes later returns in its memory.
  */
 final class ReturnedLogs {
-    static final long NEVER = -1;
+    private static final long NEVER = -1;
 
     private final LogStateMachine state;
 
     /** The stored time at which the state left version 5. Equal on all members. */
     private long switchMs = NEVER;
 
-    /** The stored time up to which a log may have returned without a record of it. Differs between members, so no command may use it. */
+    // These two differ between members, so no command may use them.
+
+    /** The stored time up to which a log may have returned without a record of it. */
     private volatile long unrecordedUpToMs = NEVER;
+
+    /** The end offsets with which logs have returned in version 5 since then, by their ids. */
+    private final Map<Long, Long> unrecordedEnds = new ConcurrentHashMap<>();
 
     ReturnedLogs(LogStateMachine state) {
         this.state = state;
     }
 
     /**
-     * Called before logs get their names. Under another name, they forget their unnamed producers, and so accept their new sequences.
+     * Called before logs get their names.
      *
      * @param formerName the name under which clients have written to the first log
      * @param name the name that it gets
      */
     void returned(List<LogState> logs, String formerName, String name) {
         if (state.version() < StateVersion.RETURNED_LOGS) {
-            unrecordedUpToMs = state.lastTimestampMs();
+            unrecordedEnds.keySet().removeIf(id -> state.byId.stored(id) == null);
+            logs.forEach(log -> unrecordedEnds.put(log.id, log.endOffset()));
             return;
         }
         LogState first = logs.getFirst();
-        String original = first.originalName().isEmpty() ? first.name() : first.originalName();
+        boolean wasRenamed = !first.originalName().isEmpty();
+        String original = wasRenamed ? first.originalName() : first.name();
         first.setOriginalName(original.equals(name) ? "" : original);
         for (LogState log : logs) {
             log.setReturnOffset(log.endOffset());
             if (!name.equals(formerName)) {
-                log.forgetProducers(state.lastTimestampMs(), producer -> state.transactions.needs(log, producer));
+                rename(log, wasRenamed);
             }
         }
+    }
+
+    /**
+     * Lets the unnamed producers begin at 0, as they do for a new name. If the log has been renamed before, it may be getting a former name
+     * back, to which a retry can still be on its way. Their epochs therefore end, unless transactions protect them from that.
+     */
+    private void rename(LogState log, boolean wasRenamed) {
+        log.restartProducers(
+                producer -> log.openTransaction(producer.id) == null,
+                producer -> wasRenamed && !state.transactions.knows(producer.id));
     }
 
     /** Called when the state leaves version 5. */
@@ -65,9 +84,12 @@ final class ReturnedLogs {
         unrecordedUpToMs = state.version() == StateVersion.SOFT_DELETES ? state.lastTimestampMs() : storedSwitchMs;
     }
 
-    /** Returns whether the log may have returned, without a record of it, since a batch with this visible time. */
-    boolean mayHaveReturnedSince(LogState log, long appendedMs) {
+    /** Returns whether the log may have returned, without a record of it, since a batch with this offset and visible time. */
+    boolean mayHaveReturnedSince(LogState log, long offset, long appendedMs) {
         long upToMs = unrecordedUpToMs;
-        return upToMs != NEVER && appendedMs <= state.rewinds().visible(upToMs) && !LogName.isInternal(log.name());
+        return offset < unrecordedEnds.getOrDefault(log.id, 0L)
+                || (upToMs != NEVER
+                        && appendedMs <= state.rewinds().visible(upToMs)
+                        && !LogName.isInternal(log.name()));
     }
 }

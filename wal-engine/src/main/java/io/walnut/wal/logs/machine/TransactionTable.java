@@ -319,6 +319,11 @@ final class TransactionTable {
         return byId.get(id);
     }
 
+    /** Returns whether a producer belongs to a transactional id. */
+    boolean knows(long producerId) {
+        return byProducer.containsKey(producerId);
+    }
+
     /** Returns whether a log must keep a producer, however long it has been idle. */
     boolean needs(LogState log, ProducerState producer) {
         if (state.version() >= StateVersion.ANY_SEQUENCE) {

@@ -197,10 +197,10 @@ public final class LogState extends BatchIndex {
         return result;
     }
 
-    /** Forgets the producers as if they had been idle. See {@link Producers#forgetIdle}. */
-    public synchronized void forgetProducers(long nowMs, Predicate<ProducerState> kept) {
+    /** See {@link Producers#restart}. */
+    public synchronized void restartProducers(Predicate<ProducerState> which, Predicate<ProducerState> endsEpoch) {
         unpack();
-        producers().forgetIdle(Long.MAX_VALUE, nowMs, endOffset(), kept);
+        producers().restart(which, endsEpoch);
         pack();
     }
 

@@ -89,6 +89,19 @@ public final class ProducerState {
         seenMs = NOT_SEEN;
     }
 
+    /** Begins at sequence 0 and forgets all earlier records, but not since when it has been idle. */
+    void restart(int newEpoch) {
+        Accepted last = window.peekLast();
+        if (last != null) {
+            seenMs = last.timestampMs;
+            seenEndOffset = last.offset;
+        }
+        epoch = newEpoch;
+        nextSequence = 0;
+        window = new ArrayDeque<>(2);
+        forgetEpochsBelow(newEpoch);
+    }
+
     /** Returns the stored time of its last batch in this epoch, or -1. */
     public long lastAppendMs() {
         return window.isEmpty() ? -1 : window.getLast().timestampMs;

@@ -173,6 +173,17 @@ public final class Producers {
         }
     }
 
+    /** Makes unnamed producers begin at sequence 0, in their epoch or in the next one, and forgets what they have appended. */
+    void restart(Predicate<ProducerState> which, Predicate<ProducerState> endsEpoch) {
+        for (ProducerState producer : byId.values()) {
+            if (!producer.isOpened() && which.test(producer)) {
+                heapBytes -= producer.heapBytes();
+                producer.restart(endsEpoch.test(producer) ? producer.epoch + 1 : producer.epoch);
+                heapBytes += producer.heapBytes();
+            }
+        }
+    }
+
     /** Begins an epoch (0: the next) of a producer, which is kept from now on. Returns null if there are too many of these. */
     public @Nullable ProducerState open(long id, int epoch) {
         ProducerState known = byId.get(id);

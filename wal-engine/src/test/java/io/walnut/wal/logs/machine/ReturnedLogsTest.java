@@ -47,6 +47,12 @@ class ReturnedLogsTest {
             case "open" -> apply(new Command.OpenProducer(LOG, PRODUCER, 1, false));
             case "first" -> assertThat(append(0, 1)).isEqualTo("stored");
             case "next" -> assertThat(append(1, 1)).isEqualTo("stored");
+            case "undelete-another" -> {
+                apply(new Command.Create(++nowMs, "other"));
+                apply(new Command.SoftDelete(++nowMs, new LogSeries("other", LOG + 1, 0), Command.ANY_OFFSET));
+                assertThat(apply(new Command.Undelete(LOG + 1, "other", false, false)))
+                        .isInstanceOf(Result.Done.class);
+            }
             default -> {
                 String name = state.logs().describe(LOG).orElseThrow().name();
                 apply(new Command.SoftDelete(++nowMs, new LogSeries(name, LOG, 0), Command.ANY_OFFSET));
@@ -63,7 +69,10 @@ class ReturnedLogsTest {
               6       | first as-b                        | 0        | 1       | stored
               6       | first as-b restart                | 0        | 1       | stored
               6       | first as-b first                  | 0        | 1       | retry
-              6       | first as-b first as-a             | 0        | 1       | stored
+              6       | first as-b first as-a             | 0        | 1       | ambiguous
+              6       | first next as-b as-a              | 1        | 1       | ambiguous
+              6       | first next as-b first as-a        | 1        | 1       | ambiguous
+              6       | first as-b as-a as-b              | 0        | 1       | ambiguous
               6       | first as-a                        | 0        | 1       | ambiguous
               6       | first as-a restart                | 0        | 1       | ambiguous
               6       | first as-a                        | 0        | 2       | ambiguous
@@ -74,6 +83,7 @@ class ReturnedLogsTest {
               5       | first                             | 0        | 1       | retry
               5       | first switch                      | 0        | 1       | retry
               5       | first as-b                        | 0        | 1       | ambiguous
+              5       | first undelete-another            | 0        | 1       | retry
               5       | first as-b restart                | 0        | 1       | ambiguous
               5       | first as-b restart switch         | 0        | 1       | ambiguous
               5       | first as-b switch restart         | 0        | 1       | ambiguous

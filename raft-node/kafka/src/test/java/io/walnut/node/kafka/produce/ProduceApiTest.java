@@ -167,6 +167,17 @@ class ProduceApiTest {
                 .topicId();
     }
 
+    @Test
+    void aRetryAfterTwoRenamesIsNotStoredTwice() throws Exception {
+        assertThat(errorOf(stamped(0, 0))).isEqualTo(Errors.NONE);
+        deleteAndUndeleteAs(topic + "-old");
+        cluster.walnut().delete(topic + "-old");
+        cluster.walnut().undelete(cluster.walnut().listDeleted(topic + "-old").getFirst(), topic);
+
+        assertThat(errorOf(stamped(0, 0))).isEqualTo(Errors.POLICY_VIOLATION);
+        assertThat(produce(node, topic, stamped(1, 0)).baseOffset()).isEqualTo(1);
+    }
+
     /** A client may begin its sequences again when a topic has been deleted. */
     @Test
     void aSequenceFromBeforeAnUndeleteIsNeitherAcknowledgedNorRenumbered() throws Exception {
