@@ -58,12 +58,20 @@ final class GatedCluster implements AutoCloseable {
 
     void start() throws Exception {
         for (NodeLayout node : cluster.nodes()) {
-            cluster.start(node.id(), gate(node).environment());
+            start(node);
         }
         cluster.awaitReady(LocalCluster.START_TIMEOUT);
         walnut.createLog(LOG);
         write();
         assertWhole();
+    }
+
+    void start(NodeLayout node) throws IOException {
+        cluster.start(node.id(), gate(node).environment());
+    }
+
+    void stop(NodeLayout node) throws IOException {
+        cluster.stop(node.id());
     }
 
     DiskGate gate(NodeLayout node) {

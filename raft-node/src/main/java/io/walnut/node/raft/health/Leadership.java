@@ -28,7 +28,7 @@ public final class Leadership implements LeadershipPolicy.Handover {
     private final ClientId clientId = ClientId.randomId();
     private final AtomicBoolean transferring = new AtomicBoolean();
 
-    /** The target of the last transfer, if that failed. Appends pause during each attempt, so it gets no other while it is silent. */
+    /** The target of the last transfer, if that failed. Appends pause during each attempt, so it is not tried again until it answers. */
     private volatile String failedTarget = "";
 
     public Leadership(RaftServer server, RaftServer.Division division) {

@@ -5,7 +5,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
-/** The running calls to the disk whose delay does not show in the indexes of the log: votes, and reads for followers. Thread-safe. */
+/** The running calls to the disk whose delay does not show in the indexes of the log: votes, and what a leader prepares for followers. Thread-safe. */
 public final class DiskCalls {
     private final LongSupplier nanoClock;
     private final Set<Call> running = ConcurrentHashMap.newKeySet();

@@ -54,11 +54,16 @@ final class DiskReader {
     @Nullable
     Next next(long first, @Nullable TermIndex known, int maxEntries) {
         try {
-            SnapshotInfo snapshot = appender.shouldInstallSnapshot();
-            if (snapshot != null) {
-                if (!appender.log.maySend(snapshot, appender.getFollowerId().toString())) {
+            SnapshotInfo snapshot;
+            try (var _ = appender.log.diskCalls().begin()) {
+                snapshot = appender.shouldInstallSnapshot();
+                if (snapshot != null
+                        && !appender.log.maySend(
+                                snapshot, appender.getFollowerId().toString())) {
                     return null;
                 }
+            }
+            if (snapshot != null) {
                 return new SnapshotInstallation(appender, snapshot).run();
             }
             try (var _ = appender.log.diskCalls().begin()) {

@@ -4,6 +4,7 @@ import io.walnut.node.raft.snapshot.SnapshotPush;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.snapshot.SnapshotSend;
 import io.walnut.node.raft.snapshot.SnapshotStore;
+import io.walnut.node.raft.storage.DiskCalls;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerLink;
 import java.io.File;
@@ -36,6 +37,12 @@ final class SnapshotInstallation {
     private final RaftServer.Division leader;
     private final StateMachineStorage storage;
 
+    // Guarded by this.
+    private int waits;
+
+    /** Runs while no part waits for the follower, so that a disk that hangs during the transfer shows as a stall. */
+    private DiskCalls.@Nullable Call ownWork;
+
     SnapshotInstallation(FollowerAppender appender, SnapshotInfo snapshot) {
         this.appender = appender;
         this.snapshot = snapshot;
@@ -64,6 +71,23 @@ final class SnapshotInstallation {
 
     /** Returns null if this member no longer leads. */
     DiskReader.@Nullable Next run() throws IOException, ExecutionException, InterruptedException {
+        countWaits(0);
+        try {
+            return transfer();
+        } finally {
+            countWaits(1);
+        }
+    }
+
+    private synchronized void countWaits(int change) {
+        waits += change;
+        if (ownWork != null) {
+            ownWork.close();
+        }
+        ownWork = waits == 0 ? appender.log.diskCalls().begin() : null;
+    }
+
+    private DiskReader.@Nullable Next transfer() throws IOException, ExecutionException, InterruptedException {
         appender.log.catchingUp().began(appender.getFollowerId(), snapshot.getIndex());
         try (SnapshotSend files = open()) {
             if (storage instanceof SnapshotStore store) {
@@ -120,16 +144,30 @@ final class SnapshotInstallation {
 
     private InstallSnapshotReplyProto call(InstallSnapshotRequestProto part)
             throws ExecutionException, InterruptedException {
-        appender.transport.snapshotThrottle.acquire(part.getSerializedSize());
-        keepLaterEntries();
-        InstallSnapshotReplyProto reply = appender.transport
-                .call(appender.getFollowerId(), Lane.DATA, part, InstallSnapshotReplyProto.class)
-                .get(); // the link limits the time
-        appender.getFollower().updateLastRpcResponseTime();
-        return reply;
+        countWaits(1);
+        try {
+            appender.transport.snapshotThrottle.acquire(part.getSerializedSize());
+            keepLaterEntries();
+            InstallSnapshotReplyProto reply = appender.transport
+                    .call(appender.getFollowerId(), Lane.DATA, part, InstallSnapshotReplyProto.class)
+                    .get(); // the link limits the time
+            appender.getFollower().updateLastRpcResponseTime();
+            return reply;
+        } finally {
+            countWaits(-1);
+        }
     }
 
     private ByteString push(ByteString request) throws IOException, ExecutionException, InterruptedException {
+        countWaits(1);
+        try {
+            return pushAndWait(request);
+        } finally {
+            countWaits(-1);
+        }
+    }
+
+    private ByteString pushAndWait(ByteString request) throws IOException, ExecutionException, InterruptedException {
         if (appender.log.catchingUp().isCancelled(appender.getFollowerId())) {
             throw new IOException("this node needs the disk space of the snapshot, and continues with a newer one");
         }
