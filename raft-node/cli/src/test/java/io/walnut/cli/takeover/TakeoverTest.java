@@ -135,6 +135,25 @@ class TakeoverTest {
 
     @Test
     void aRecordThatTheStandbyDidNotKnowToBeCommittedIsKept() throws Exception {
+        endTheLogWithTheLastRecord();
+        takeOver(0, keys(1, data));
+        assertThat(recordsOfTheNewCluster()).isEqualTo(RECORDS);
+    }
+
+    @Test
+    void anEntryIsSkippedOnRequestUnlessItIsKnownToHaveBeenApplied() throws Exception {
+        long last = endTheLogWithTheLastRecord();
+        Map<String, String> keys = keys(1, data);
+
+        keys.put("raft.skip-entry", "5");
+        assertThat(takeOver(1, keys)).contains("may have been acknowledged");
+
+        keys.put("raft.skip-entry", Long.toString(last));
+        takeOver(0, keys);
+        assertThat(recordsOfTheNewCluster()).isEqualTo(RECORDS.subList(0, RECORDS.size() - 1));
+    }
+
+    private long endTheLogWithTheLastRecord() throws Exception {
         try (Wal wal = openWal()) {
             long last = wal.endLsn() - 1;
             while (!StandardCharsets.ISO_8859_1
@@ -144,9 +163,8 @@ class TakeoverTest {
                 last--;
             }
             wal.truncateAfter(last);
+            return last;
         }
-        takeOver(0, keys(1, data));
-        assertThat(recordsOfTheNewCluster()).isEqualTo(RECORDS);
     }
 
     @Test

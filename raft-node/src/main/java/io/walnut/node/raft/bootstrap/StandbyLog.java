@@ -45,6 +45,7 @@ final class StandbyLog implements AutoCloseable {
     private static final Pattern SET_ASIDE = Pattern.compile("(damaged-|dropped).*|.*\\.(quarantined|report)");
 
     private final String nodeId;
+    private final OptionalLong skipEntry;
     private final Path group;
     private final SnapshotStore snapshots;
     private final Wal wal;
@@ -52,6 +53,7 @@ final class StandbyLog implements AutoCloseable {
     /** Recovers from a crash as a start of the node would. */
     StandbyLog(RaftOptions standby) throws IOException {
         this.nodeId = standby.nodeId();
+        this.skipEntry = standby.skipEntry();
         this.group = standby.groupDirectory();
         this.snapshots = OfflineRepair.openSnapshots(group);
         this.wal = Wal.open(group.resolve("wal"), standby.wal());
@@ -112,7 +114,7 @@ final class StandbyLog implements AutoCloseable {
             throw noCopy("the index file " + lostFiles.getFirst());
         }
         Optional<PackId> confirmed = ConfirmedPack.read(group);
-        SkippedEntries skipped = configuration().map(SkippedEntries::in).orElse(SkippedEntries.NONE);
+        SkippedEntries skipped = skipped();
         for (long last = lastIndex(); member.index() < last; ) {
             WalRecord entry = skipped.forReplay(wal.read(member.index() + 1));
             requireReplayable(entry);
@@ -134,6 +136,25 @@ final class StandbyLog implements AutoCloseable {
         }
         boolean damaged = !lostFiles.isEmpty() || lostEntry.isPresent();
         link(group, target.resolve(KEPT), damaged ? _ -> true : SET_ASIDE.asMatchPredicate());
+    }
+
+    /** Returns what the cluster has skipped, and all from the entry that {@code raft.skip-entry} names. No leader is left to decide that. */
+    private SkippedEntries skipped() throws IOException {
+        SkippedEntries known = configuration().map(SkippedEntries::in).orElse(SkippedEntries.NONE);
+        if (skipEntry.isEmpty() || known.find(skipEntry.getAsLong()).isPresent()) {
+            return known;
+        }
+        long first = skipEntry.getAsLong();
+        boolean applied = first <= snapshotIndex();
+        for (long index = lastIndex(); index > first && !applied; index--) {
+            LogEntryProto entry = EntryBytes.decode(wal.read(index).payload());
+            applied = entry.hasMetadataEntry() && entry.getMetadataEntry().getCommitIndex() >= first;
+        }
+        if (applied) {
+            throw new IOException("raft.skip-entry names entry " + first
+                    + ", which has been applied and may have been acknowledged; remove that key");
+        }
+        return known.with(new SkippedEntries.Range(first, lastIndex()));
     }
 
     private static WalCorruptException noCopy(String what) {

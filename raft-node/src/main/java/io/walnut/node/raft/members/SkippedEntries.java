@@ -70,7 +70,7 @@ public record SkippedEntries(List<Range> ranges) {
         return new WalRecord(entry.lsn(), entry.tag(), ByteBuffer.wrap(replaced.toByteArray()));
     }
 
-    SkippedEntries with(Range added) {
+    public SkippedEntries with(Range added) {
         return new SkippedEntries(
                 Stream.concat(ranges.stream(), Stream.of(added)).toList());
     }
