@@ -3,11 +3,13 @@ package io.walnut.node;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.http.Health;
+import io.walnut.node.raft.state.ApplyFailedException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
@@ -52,12 +54,16 @@ public final class EmbeddedWalnut {
         }
     }
 
-    static void awaitReady(Supplier<Health> node, Path directory) throws StartException {
+    static void awaitReady(Supplier<Health> node, Supplier<Optional<Throwable>> failure, Path directory)
+            throws StartException {
         long deadline = System.nanoTime() + START_LIMIT.toNanos();
         for (Health health = node.get(); !health.ready(); health = node.get()) {
             if (!health.live() || System.nanoTime() - deadline > 0) {
-                throw new StartException(
-                        "cannot open " + directory + ": " + health.reason() + "; check it with 'walnut wal verify'");
+                throw new StartException("cannot open " + directory + ": "
+                        + failure.get()
+                                .filter(ApplyFailedException.class::isInstance)
+                                .map(Throwable::getMessage)
+                                .orElse(health.reason() + "; check it with 'walnut wal verify'"));
             }
             try {
                 Thread.sleep(LOOK_EVERY);

@@ -36,6 +36,7 @@ import io.walnut.node.timeline.Activity;
 import io.walnut.node.timeline.LagHistory;
 import io.walnut.node.timeline.TimelineRecorder;
 import io.walnut.text.SystemErrors;
+import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -127,11 +128,11 @@ public final class Node implements AutoCloseable {
                 UnaryOperator.identity(),
                 true,
                 cause -> LOG.error(
-                        "data={}: the embedded logs have failed; close them and open them again",
+                        "data={}: the embedded logs have failed, and must be closed: {}",
                         config.dataDir(),
-                        cause)));
+                        cause.getMessage())));
         try {
-            EmbeddedWalnut.awaitReady(node::health, config.dataDir());
+            EmbeddedWalnut.awaitReady(node::health, node.group::failure, config.dataDir());
             return node.grpc.inProcessClient(client, node::close);
         } catch (StartException | RuntimeException | Error e) {
             node.close();
@@ -142,6 +143,7 @@ public final class Node implements AutoCloseable {
     private static Node open(
             NodeConfig config, UnaryOperator<RaftOptions> member, boolean embedded, Consumer<Throwable> onFailure)
             throws StartException {
+        checkRefusedCommands(config);
         OpenParts opened = new OpenParts();
         try {
             DataDirectory directory = opened.add(DataDirectory.open(config.dataDir()));
@@ -265,6 +267,16 @@ public final class Node implements AutoCloseable {
         } catch (StartException | RuntimeException | Error e) {
             opened.close();
             throw e;
+        }
+    }
+
+    private static void checkRefusedCommands(NodeConfig config) throws StartException {
+        for (String kind : config.refusedCommands()) {
+            if (!Command.isKind(kind)) {
+                throw new StartException("raft.refuse-commands has '" + kind
+                        + "'; expected the kind of a command as the node's last message names it, such as Retain");
+            }
+            LOG.warn("node={}: writes no command {}, because of raft.refuse-commands", config.nodeId(), kind);
         }
     }
 

@@ -2,6 +2,7 @@ package io.walnut.node;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
@@ -61,6 +62,18 @@ class EmbeddedWalnutTest {
                         Integer.toString(records))
                 .redirectErrorStream(true)
                 .start();
+    }
+
+    @Test
+    void aKindOfCommandCanBeRefused(@TempDir Path data) {
+        assertThatThrownBy(() -> EmbeddedWalnut.open(data, Map.of("raft.refuse-commands", "Sael"), Walnut.builder()))
+                .hasMessageContaining("raft.refuse-commands has 'Sael'");
+        try (Walnut walnut =
+                EmbeddedWalnut.open(data, Map.of("raft.refuse-commands", "Retain, Seal"), Walnut.builder())) {
+            walnut.createLog("a");
+            assertThatThrownBy(() -> walnut.seal("a")).hasMessageContaining("writes no command Seal");
+            assertThat(walnut.describe("a").sealed()).isFalse();
+        }
     }
 
     @Test

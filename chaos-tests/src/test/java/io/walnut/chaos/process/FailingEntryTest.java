@@ -46,9 +46,7 @@ class FailingEntryTest {
 
     @Test
     void theClusterSkipsACommandThatThrowsHalfwayAndItsBackupsDoSoToo() throws Exception {
-        Path agent = Path.of(
-                Main.class.getProtectionDomain().getCodeSource().getLocation().toURI());
-        String bug = "\"-javaagent:" + agent + "=script:" + Files.writeString(directory.resolve("bug.btm"), BUG) + "\"";
+        String bug = bugAsJvmOption(directory);
         try (LocalCluster cluster = LocalCluster.create(directory.resolve("cluster"), LogContent.steadyNodes());
                 Walnut walnut = LogContent.connect(cluster)) {
             start(cluster, Map.of("JAVA_TOOL_OPTIONS", bug));
@@ -98,6 +96,13 @@ class FailingEntryTest {
         }
     }
 
+    /** Returns the option with which every append to the log "fatal" throws. */
+    static String bugAsJvmOption(Path directory) throws Exception {
+        Path agent = Path.of(
+                Main.class.getProtectionDomain().getCodeSource().getLocation().toURI());
+        return "\"-javaagent:" + agent + "=script:" + Files.writeString(directory.resolve("bug.btm"), BUG) + "\"";
+    }
+
     private static Record record(String value) {
         return Record.of(value.getBytes(UTF_8));
     }
@@ -109,12 +114,9 @@ class FailingEntryTest {
         cluster.awaitReady(LocalCluster.START_TIMEOUT);
     }
 
-    private static String entryInLastWords(NodeLayout node) throws IOException {
-        String lastWords = Files.readAllLines(node.outputFile()).reversed().stream()
-                .filter(line -> line.contains("ending the process"))
-                .findFirst()
-                .orElseThrow();
-        assertThat(lastWords).contains("to orders, fatal", "'An entry cannot be applied' in docs/operate/runbooks.md");
+    static String entryInLastWords(NodeLayout node) throws IOException {
+        String lastWords = Files.readAllLines(node.outputFile()).getLast();
+        assertThat(lastWords).contains("fatal)", "'An entry cannot be applied' in docs/operate/runbooks.md");
         Matcher entry = Pattern.compile("cannot apply entry (\\d+)").matcher(lastWords);
         assertThat(entry.find()).isTrue();
         return entry.group(1);

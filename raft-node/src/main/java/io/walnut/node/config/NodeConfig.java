@@ -9,7 +9,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.UUID;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +33,7 @@ import org.jspecify.annotations.Nullable;
  * @param keepDeleted time for which a deletion can be undone
  * @param electionTimeout shortest time without a leader after which a node stands for election
  * @param skipEntry the entry of the Raft log that the cluster is to skip, because applying it throws
+ * @param refusedCommands the kinds of commands that this node does not write as the leader
  * @param finalizeAfter how long all members support a newer version of the state before the leader switches to it
  * @param catchUpBytes bytes per second for all readers that are far behind the end of their log; 0 for no limit
  * @param tierStore where archived records are stored; empty if tiered storage is off
@@ -60,6 +64,7 @@ public record NodeConfig(
         Snapshot snapshot,
         Duration electionTimeout,
         OptionalLong skipEntry,
+        Set<String> refusedCommands,
         Duration finalizeAfter,
         ClientQuota quota,
         long catchUpBytes,
@@ -190,6 +195,9 @@ public record NodeConfig(
                         get(values, Settings.SNAPSHOT_SEND_RATE)),
                 get(values, Settings.ELECTION_TIMEOUT),
                 get(values, Settings.SKIP_ENTRY),
+                get(values, Settings.REFUSE_COMMANDS).stream()
+                        .flatMap(Pattern.compile("\\s*,\\s*")::splitAsStream)
+                        .collect(Collectors.toUnmodifiableSet()),
                 get(values, Settings.FINALIZE_AFTER),
                 new ClientQuota(get(values, Settings.CLIENT_BYTES), get(values, Settings.CLIENT_REQUESTS)),
                 get(values, Settings.CATCH_UP_BYTES),

@@ -156,6 +156,11 @@ final class Settings {
             "none",
             Settings::indexOrNone,
             "entry that no member can apply, and that the cluster is to skip if it was never acknowledged");
+    static final Setting<Optional<String>> REFUSE_COMMANDS = new Setting<>(
+            "raft.refuse-commands",
+            "none",
+            noneOr(String::strip),
+            "kinds of commands that the leader does not write because they cannot be applied, separated by commas");
     static final Setting<Duration> FINALIZE_AFTER = new Setting<>(
             "upgrade.finalize-after",
             "1d",
@@ -425,6 +430,7 @@ final class Settings {
             HEAP_BATCHES,
             ELECTION_TIMEOUT,
             SKIP_ENTRY,
+            REFUSE_COMMANDS,
             CLIENT_BYTES,
             CLIENT_REQUESTS,
             CATCH_UP_BYTES,

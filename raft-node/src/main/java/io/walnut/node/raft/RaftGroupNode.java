@@ -230,6 +230,11 @@ public final class RaftGroupNode implements AutoCloseable {
                 .toList();
     }
 
+    /** Returns why this member has failed permanently, if it has. */
+    public Optional<Throwable> failure() {
+        return watchdog.failure();
+    }
+
     /** Whether this member leads and has applied everything of earlier terms, so that it accepts commands. */
     public boolean isReadyLeader() {
         return division.getInfo().isLeaderReady() && !skipping.isTentative();

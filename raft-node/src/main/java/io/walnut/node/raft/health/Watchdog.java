@@ -1,7 +1,9 @@
 package io.walnut.node.raft.health;
 
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -18,6 +20,7 @@ public final class Watchdog {
     private final String nodeId;
     private final Consumer<Throwable> onFailure;
     private final AtomicReference<State> state = new AtomicReference<>(State.ARMED);
+    private final AtomicReference<@Nullable Throwable> firstCause = new AtomicReference<>();
 
     public Watchdog(String nodeId, Consumer<Throwable> onFailure) {
         this.nodeId = nodeId;
@@ -28,8 +31,14 @@ public final class Watchdog {
         return state.get() == State.FAILED;
     }
 
+    /** Returns the cause of the first failure. */
+    public Optional<Throwable> failure() {
+        return Optional.ofNullable(firstCause.get());
+    }
+
     /** Reports the failure in a separate thread, unless one was reported before or {@link #disarm} was called. Thread-safe. */
     public void fail(Throwable cause) {
+        firstCause.compareAndSet(null, cause);
         if (state.compareAndSet(State.ARMED, State.FAILED)) {
             LOG.error("node={} the Raft member has failed permanently", nodeId, cause);
             Thread.ofPlatform().name(nodeId + "-failed").start(() -> onFailure.accept(cause));

@@ -28,6 +28,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -211,22 +212,25 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
         return result;
     }
 
-    /** Names the kind of a command and the logs to which it appends, so that an operator can find its sender. */
+    /** Names the kind of a command and, for the frequent kinds, its logs, so that an operator can find its sender. */
     private static String describe(ByteBuffer encoded, LogStateMachine state) {
         try {
             Command command = Command.decode(encoded);
-            List<Command.AppendItem> items = switch (command) {
-                case Command.Append append -> append.items();
-                case Command.Transaction transaction -> transaction.items();
-                default -> List.of();
+            Stream<Long> ids = switch (command) {
+                case Command.Append append -> append.items().stream().map(Command.AppendItem::logId);
+                case Command.Transaction all -> all.items().stream().map(Command.AppendItem::logId);
+                case Command.Retain retain -> retain.logs().stream().map(Command.Retain.Due::logId);
+                case Command.Expire expire -> expire.logIds().stream();
+                case Command.ForgetProducers forget -> forget.logIds().stream();
+                case Command.Compact compact -> Stream.of(compact.logId());
+                default -> Stream.empty();
             };
-            String logs = items.stream()
-                    .flatMap(item -> state.logs().describe(item.logId()).stream())
+            String logs = ids.flatMap(id -> state.logs().describe(id).stream())
                     .map(LogInfo::name)
                     .distinct()
                     .limit(MAX_NAMED_LOGS)
                     .collect(Collectors.joining(", "));
-            return command.getClass().getSimpleName() + (logs.isEmpty() ? "" : " to " + logs);
+            return command.kind() + (logs.isEmpty() ? "" : " for " + logs);
         } catch (MalformedException | RuntimeException e) {
             return "an unknown command";
         }

@@ -27,6 +27,7 @@ import io.walnut.wal.logs.command.Settlement;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
@@ -35,6 +36,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     private final RaftMember group;
     private final LogReplica replica;
     private final String nodeId;
+    private final Set<String> refusedCommands;
     private final boolean hasTier;
     private final CommandLog commands;
     private final AppendBatcher<Result.AppendOutcome> batcher;
@@ -50,6 +52,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
         this.group = group;
         this.replica = replica;
         this.nodeId = config.nodeId();
+        this.refusedCommands = config.refusedCommands();
         this.hasTier = config.tierStore().isPresent();
         this.commands = new CommandLog(group, metrics);
         this.batcher = new AppendBatcher<>(
@@ -290,6 +293,10 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     }
 
     private CompletableFuture<Result> write(Command command) {
+        if (refusedCommands.contains(command.kind())) {
+            return CompletableFuture.failedFuture(ServiceException.refused("node " + nodeId + " writes no command "
+                    + command.kind() + "; remove it from raft.refuse-commands when it can be applied again"));
+        }
         return commands.submit(command).handle((result, failure) -> {
             if (failure != null) {
                 throw explained(failure);

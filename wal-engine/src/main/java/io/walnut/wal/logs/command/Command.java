@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A change of the named logs, stored in a WAL record. {@link CommandCodec} describes the encoding. */
@@ -701,6 +702,17 @@ public sealed interface Command {
 
     /** The most that an item takes in addition for its flags and record times. */
     int FLAGS_BYTES = 1 + 8;
+
+    /** Returns the name by which messages and the configuration call commands like this one. */
+    default String kind() {
+        return getClass().getSimpleName();
+    }
+
+    /** Returns whether a text is the {@link #kind} of some command. */
+    static boolean isKind(String text) {
+        return Stream.of(Command.class.getPermittedSubclasses())
+                .anyMatch(type -> type.getSimpleName().equals(text));
+    }
 
     /** Returns the version that the state must have for this command. */
     default int stateVersion() {
