@@ -103,6 +103,9 @@ final class LogMaintenance implements AutoCloseable {
 
     /** Returns the version that the state needs even if the upgrade is not finalized yet. */
     private int neededStateVersion() {
+        if (group.hasSkippedEntries()) { // an older release would apply them
+            return StateVersion.SKIPPED_ENTRIES;
+        }
         if (group.members().stream().anyMatch(Member::isStandby)) {
             return StateVersion.STANDBYS;
         }

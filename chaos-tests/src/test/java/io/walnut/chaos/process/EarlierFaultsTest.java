@@ -111,6 +111,29 @@ class EarlierFaultsTest {
         assertThat(walnut.list("copy/")).extracting(LogInfo::endOffset).containsExactly(1L, 0L, 1L);
     }
 
+    @Test
+    void aSkipBeforeTheUpgradeIsFinalizedRulesOutARollback() throws Exception {
+        walnut.createLog("fatal");
+        cluster.stop();
+        String bug = FailingEntryTest.bugAsJvmOption(directory);
+        cluster.start("n1", Map.of("JAVA_TOOL_OPTIONS", bug));
+        try (Walnut sender = LogContent.connect(cluster)) {
+            var _ = sender.appendAsync("fatal", record("x"));
+            Await.await("the node has ended", LocalCluster.START_TIMEOUT, () -> !cluster.running("n1"));
+        }
+
+        String entry = FailingEntryTest.entryInLastWords(cluster.node("n1"));
+        cluster.start("n1", Map.of("JAVA_TOOL_OPTIONS", bug, "WALNUT_RAFT_SKIP_ENTRY", entry));
+        cluster.awaitReady(LocalCluster.START_TIMEOUT);
+
+        assertThat(walnut.describe("fatal").endOffset()).isZero();
+        Await.await(
+                "the upgrade is finalized",
+                () -> InlineProgram.run(List.of("upgrade", "status", "--endpoints", cluster.endpoints()))
+                        .out()
+                        .contains("release 0.6.0 or later"));
+    }
+
     /** Tries several keys, because some belong to the missing partition. */
     private void appendToOrdersWithAnEpoch() throws Exception {
         try (HttpClient http = HttpClient.newHttpClient()) {

@@ -39,7 +39,6 @@ import io.walnut.node.raft.vote.TakeoverMark;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.WalException;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -282,7 +281,8 @@ final class GroupStart {
                 watch,
                 new LeadershipPolicy(leadership),
                 new AlarmWatch(division, health, node.writes()::hasFutureTime),
-                node.waitingCalls());
+                node.waitingCalls(),
+                skipping::isBusy);
 
         if (GroupKind.of(options.groupId()) != GroupKind.EMBEDDED) {
             new PeriodicTask("check the membership", () -> members.poll(changes))
@@ -294,7 +294,7 @@ final class GroupStart {
             node.snapshots().sweep();
             snapshotTimer.check();
         });
-        new PeriodicTask("skip entries", () -> skipEntries(node, changes))
+        new PeriodicTask("skip entries", () -> skipping.step(changes))
                 .scheduleInOwnThread(timer, Duration.ZERO, () -> skipping.isBusy() ? SKIP_INTERVAL : SECOND);
         every(SECOND, "check that the member is alive", () -> checkAlive(server, division));
         every(AccessFilePoll.EVERY, "compare the access files", () -> AccessFilePoll.ask(division, options.access()));
@@ -322,18 +322,6 @@ final class GroupStart {
     private void lessOftenWhenIdle(Duration interval, MemberWatch watch, String action, Runnable task) {
         new PeriodicTask(action, task)
                 .scheduleInOwnThread(timer, interval, () -> watch.isIdle() ? IDLE_INTERVAL : interval);
-    }
-
-    /** The snapshot keeps a release that cannot skip entries from applying them after a rollback. */
-    private void skipEntries(RaftGroupNode node, MembershipChanges changes) {
-        skipping.step(changes);
-        if (node.latestSnapshot() < skipping.lastSkipped() && !skipping.isTentative()) {
-            try {
-                node.snapshots().takeSnapshot();
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            }
-        }
     }
 
     private void checkAlive(RaftServer server, RaftServer.Division division) {

@@ -55,6 +55,11 @@ public interface RaftMember {
         return false;
     }
 
+    /** Whether the group has skipped entries that could not be applied. */
+    default boolean hasSkippedEntries() {
+        return false;
+    }
+
     Optional<String> leader();
 
     long term();

@@ -73,6 +73,11 @@ public record RatisMember(RaftGroupNode group, Environment environment) implemen
     }
 
     @Override
+    public boolean hasSkippedEntries() {
+        return !group.membership().skipped().ranges().isEmpty();
+    }
+
+    @Override
     public Optional<String> leader() {
         return group.leader();
     }

@@ -248,6 +248,27 @@ class SkippedEntriesTest {
     }
 
     @Test
+    void withoutTheLeadersDiskEveryOtherVoterMustHaveFailed() throws Exception {
+        plantBugIn("n1", "n2", "n3");
+        OptionalLong entry = OptionalLong.of(failTheLeader());
+        cluster.stop(leader);
+        // The others fail as soon as one of them has committed the entry. The last one learns that from a leader that
+        // holds it.
+        await("a follower has failed", () -> cluster.failures().size() > 1);
+        String failed = cluster.failures().containsKey(follower) ? follower : third;
+        String other = failed.equals(follower) ? third : follower;
+        restart(entry, failed);
+        assertThat(failedEntry(other)).isEqualTo(entry.getAsLong());
+        restart(entry, other);
+        assertNoLeaderServes(follower, third);
+
+        DurableFiles.deleteTree(cluster.directory(leader));
+        start(leader, true, entry);
+        cluster.submit("after");
+        assertAllHave("first", "second", "after");
+    }
+
+    @Test
     void beforeAnUpgradeIsFinalizedEveryMemberMustAnswer() throws Exception {
         version = StateVersion.SKIPPED_ENTRIES - 1;
         plantBugIn("n1", "n2", "n3");

@@ -8,6 +8,7 @@ import io.walnut.node.raft.transport.Successors;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.apache.ratis.server.RaftServer;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +37,9 @@ public final class HealthMonitor {
     private final AlarmWatch alarms;
     private final WaitingCalls calls;
 
+    /** A leader that decides whether to skip an entry holds it back on purpose, so it has not stalled. */
+    private final BooleanSupplier skipsEntries;
+
     private volatile @Nullable RaftStatus latest;
 
     public HealthMonitor(
@@ -46,7 +50,8 @@ public final class HealthMonitor {
             MemberWatch watch,
             LeadershipPolicy policy,
             AlarmWatch alarms,
-            WaitingCalls calls) {
+            WaitingCalls calls,
+            BooleanSupplier skipsEntries) {
         this.division = division;
         this.status = status;
         this.membership = membership;
@@ -55,6 +60,7 @@ public final class HealthMonitor {
         this.policy = policy;
         this.alarms = alarms;
         this.calls = calls;
+        this.skipsEntries = skipsEntries;
         Successors.refuseLeadershipWhile(division, watch::hangs);
     }
 
@@ -87,7 +93,7 @@ public final class HealthMonitor {
     private StallDetector.Observation observation(RaftStatus now) {
         return new StallDetector.Observation(
                 now,
-                division.getInfo().isLeader(),
+                division.getInfo().isLeader() && !skipsEntries.getAsBoolean(),
                 division.getInfo().isLeaderReady(),
                 calls.isSubmitting(),
                 ((WalRaftLog) division.getRaftLog()).diskCalls().anyRunsFor(SLOW_CALL),

@@ -8,5 +8,7 @@ enum EntryReport {
     FAILED_AT_ITS_LEADER,
     /** Applying it has thrown at this member. */
     FAILED,
-    NOT_TRIED
+    NOT_TRIED,
+    /** This member has an empty disk. It gets no entries before the leader is ready, so it cannot try. */
+    EMPTY
 }

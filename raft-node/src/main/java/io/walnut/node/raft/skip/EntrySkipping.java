@@ -75,7 +75,8 @@ public final class EntrySkipping implements SkipRule {
     /** According to the last applied configuration. */
     private volatile SkippedEntries confirmed = SkippedEntries.NONE;
 
-    private String lastWait = "";
+    /** Why this member, as the leader, has not decided yet. */
+    private volatile String lastWait = "";
 
     /** @param onFailure stops this member, whose state has turned out to differ from that of the group */
     public EntrySkipping(
@@ -190,14 +191,10 @@ public final class EntrySkipping implements SkipRule {
 
     /** Says why this member applies no entries. */
     public Optional<String> problem() {
+        String reason = lastWait.isEmpty() ? "" : ": " + lastWait;
         return holding
-                ? Optional.of("this node waits for the leader to decide whether entry " + requested + " is skipped")
+                ? Optional.of("this node waits for the decision whether entry " + requested + " is skipped" + reason)
                 : Optional.empty();
-    }
-
-    /** Returns the last entry that this member has skipped for good, or -1. */
-    public long lastSkipped() {
-        return confirmed.ranges().stream().mapToLong(Range::last).max().orElse(NO_ENTRY);
     }
 
     /** Takes the next step, if there is one. Blocks for at most a few seconds. */
@@ -293,6 +290,9 @@ public final class EntrySkipping implements SkipRule {
     }
 
     private EntryReport report(long index) throws IOException {
+        if (division().getRaftLog().getNextIndex() == 0) {
+            return EntryReport.EMPTY;
+        }
         boolean passed = division().getInfo().getLastAppliedIndex() >= index;
         return (passed && !isTentative()) || leaderHasApplied(index) ? EntryReport.APPLIED : failures.read(index);
     }

@@ -39,13 +39,18 @@ sealed interface SkipDecision {
             return new Wait("the upgrade is not finalized, so every member must answer; start "
                     + String.join(", ", silent) + " with release 0.6.0 or later");
         }
-        List<String> unproven =
+        List<String> voters = ids(members, Member::votes);
+        List<String> notFailed =
                 ids(members, member -> member.votes() && reports.get(member.id()) != EntryReport.FAILED);
-        if (failedAtItsLeader || unproven.isEmpty()) {
+        List<String> untried = notFailed.stream()
+                .filter(id -> reports.get(id) != EntryReport.EMPTY)
+                .toList();
+        if (failedAtItsLeader || (untried.isEmpty() && 2 * notFailed.size() < voters.size())) {
             return new Skip();
         }
-        return new Wait("the leader that wrote it has not reported the failure, so every voter must; let "
-                + String.join(", ", unproven) + " try it without raft.skip-entry, and then start again with that key");
+        return new Wait("the leader that wrote it has not reported the failure, so every voter must; start "
+                + String.join(", ", untried.isEmpty() ? notFailed : untried)
+                + " without raft.skip-entry, wait until the node ends at that entry, and start it with the key");
     }
 
     private static List<String> ids(List<Member> members, Predicate<Member> condition) {
