@@ -52,6 +52,7 @@ final class DiskGate implements AutoCloseable {
     private final List<SocketChannel> held = new ArrayList<>();
     private Predicate<Operation> begins = _ -> false;
     private boolean wholeDisk;
+    private boolean sparesEntries;
     private @Nullable Operation first;
 
     /** Compiles the library into a directory. Skips the test where that is impossible. */
@@ -111,7 +112,7 @@ final class DiskGate implements AutoCloseable {
             first = operation;
             return held.add(caller);
         }
-        return first != null && wholeDisk && !operation.writesEntries() && held.add(caller);
+        return first != null && wholeDisk && !(sparesEntries && operation.writesEntries()) && held.add(caller);
     }
 
     /**
@@ -122,6 +123,13 @@ final class DiskGate implements AutoCloseable {
         release();
         begins = test;
         wholeDisk = true;
+        sparesEntries = true;
+    }
+
+    /** Like {@link #hangFrom}, but writes of entries hang too. */
+    synchronized void hangAllFrom(Predicate<Operation> test) throws IOException {
+        hangFrom(test);
+        sparesEntries = false;
     }
 
     /** Like {@link #hangFrom}, but the later operations succeed. */

@@ -29,7 +29,7 @@ class StalledTransferTest {
                 return cluster.status(leader).walStartLsn() > missed;
             });
             DiskGate gate = cluster.gate(leader);
-            gate.hangFrom(operation -> operation.file().contains("sending"));
+            gate.hangAllFrom(operation -> operation.file().contains("sending"));
 
             cluster.start(away);
             try {
