@@ -112,6 +112,30 @@ class EarlierFaultsTest {
     }
 
     @Test
+    void theStepsOfTheManualRepairATopicWhoseFirstPartitionARestoreHasReplaced() throws Exception {
+        walnut.partitioned("old").create(1, LogSettings.KEEP_ALL);
+        walnut.partitioned("orders").create(3, LogSettings.KEEP_ALL);
+        for (String log : List.of("old/0", "orders/1", "orders/2")) {
+            walnut.append(log, record(log));
+        }
+        String backups = directory.resolve("backups").toString();
+        run("backup", "create", backups);
+        run("backup", "restore-log", backups, "old", "--as", "orders/0");
+        upgrade();
+        run("upgrade", "finalize");
+        assertThat(LogContent.of(walnut, "orders/0/0")).containsExactly("old/0");
+
+        run("log", "rm", "orders/0");
+        run("log", "create", "orders/0");
+        run("log", "declare", "orders");
+
+        assertThat(walnut.partitioned("orders").logs()).containsExactly("orders/0", "orders/1", "orders/2");
+        walnut.partitioned("orders").append(AppendCondition.writerEpoch(1), record("new"));
+        assertThat(LogContent.of(walnut, "orders/1")).startsWith("orders/1");
+        assertThat(LogContent.of(walnut, "orders/2")).startsWith("orders/2");
+    }
+
+    @Test
     void aSkipBeforeTheUpgradeIsFinalizedRulesOutARollback() throws Exception {
         walnut.createLog("fatal");
         cluster.stop();
