@@ -131,6 +131,11 @@ class LogCommandsTest {
     }
 
     @Test
+    void aFileOfArgumentsIsNotTakenForAPrefix() throws Exception {
+        walnut("log", "ls", "@" + lines("--deleted\n")).expect(2).says("put it before 'log ls'");
+    }
+
+    @Test
     void keysAreTakenFromFilesAsWindowsSavesThemAndCompacted() throws Exception {
         walnut("log", "create", "prices", "--compact-by-key", "--compression", "lz4")
                 .expect(0);
