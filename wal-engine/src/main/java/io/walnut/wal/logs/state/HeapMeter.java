@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>a log takes 155 B while it is empty, and 265 B with a batch and a producer. Its first setting, cursor or writer epoch adds up
- *       to 265 B, and each archived extent 150 B;
+ *       to 280 B, and each archived extent 150 B;
  *   <li>a cursor takes 145 B, or 200 B while it is leased;
  *   <li>a range of unfinished jobs takes 168 B, plus its error;
  *   <li>a producer takes 240 B, plus 45 B for each further batch up to 32, and much less in an idle log with up to 16 producers;
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 public final class HeapMeter {
     private static final int LOG_BYTES = 120;
     private static final int FIRST_BATCH_BYTES = 40;
-    private static final int EXTRAS_BYTES = 280;
+    private static final int EXTRAS_BYTES = 296;
     private static final int EXTENT_BYTES = 152;
     private static final int HOLD_BYTES = 64;
     private static final int BATCH_BYTES = 8;
