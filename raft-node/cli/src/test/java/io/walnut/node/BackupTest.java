@@ -400,7 +400,7 @@ class BackupTest {
         String text = Files.readString(description);
         Files.writeString(description, text.replace("n1", "n2"));
         assertThat(run(7, "backup", "ls", backups)).contains("does not match its checksum");
-        Files.writeString(description, text.replace("walnut-backup 4", "walnut-backup 5"));
+        Files.writeString(description, text.replace("walnut-backup 4", "walnut-backup 6"));
         assertThat(refusedRestore(1, only(first))).contains("use a newer Walnut");
     }
 

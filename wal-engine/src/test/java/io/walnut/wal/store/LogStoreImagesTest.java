@@ -80,7 +80,7 @@ class LogStoreImagesTest {
     void aNewerImageOfTheLogsIsRefusedAndKept() throws Exception {
         Path newest = images().getLast();
         byte[] bytes = Files.readAllBytes(newest);
-        bytes[HEADER_BYTES + 5] = 7;
+        bytes[HEADER_BYTES + 5] = 8;
         CRC32C crc = new CRC32C();
         crc.update(bytes, HEADER_BYTES, bytes.length - HEADER_BYTES - Integer.BYTES);
         ByteBuffer.wrap(bytes).putInt(bytes.length - Integer.BYTES, (int) crc.getValue());
@@ -88,7 +88,7 @@ class LogStoreImagesTest {
         assertThatThrownBy(() -> LogStore.open(directory, OPTIONS))
                 .isInstanceOf(UnsupportedVersionException.class)
                 .hasMessageContaining(newest.getFileName().toString())
-                .hasMessageContaining("version 7, this program supports 1 to 6");
+                .hasMessageContaining("version 8, this program supports 1 to 7");
         assertThat(Files.readAllBytes(newest)).isEqualTo(bytes);
     }
 
