@@ -22,7 +22,7 @@ record UndeletePermissions(LogReplica replica, TopicNames names, ShareQueues sha
     /** @param removed the settings that the undelete removes */
     void check(CallContext call, RecoverableLog log, DeletedContents contents, LogSeries target, Set<Setting> removed)
             throws ServiceException {
-        CallContext before = call.assumingPartitions(contents.deletion().inTopic());
+        CallContext before = call.assumingPartitions(contents.werePartitions());
         var source = new LogSeries(log.name(), Command.ANY_LOG, log.partitions());
         LogCatalog.authorize(before, ServiceOperation.UNDELETE, source, 0);
         LogCatalog.authorize(before, ServiceOperation.READ, source, 0);

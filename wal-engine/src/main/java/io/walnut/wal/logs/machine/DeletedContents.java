@@ -43,6 +43,11 @@ public record DeletedContents(
         return new DeletedContents(deletion, cursors, queues, settings, sealed, hasWebHook);
     }
 
+    /** Returns whether the logs were partitions when they were deleted. */
+    public boolean werePartitions() {
+        return deletion.inTopic();
+    }
+
     /** Returns whether some log has a value for a setting. */
     public boolean someHas(Setting setting) {
         return settings.stream().anyMatch(each -> each.getOrDefault(setting, 0L) != 0);
