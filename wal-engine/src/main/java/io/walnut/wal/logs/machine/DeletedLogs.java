@@ -283,6 +283,7 @@ public final class DeletedLogs {
         logs.remove(log.id);
         state.byId.beforeChange(log);
         state.byId.remove(log);
+        state.returned.forget(log);
         state.archive().pages.removeUnused(log.archived().list());
         state.afterRemoval(log, log.trim(log.endOffset(), state::dropped));
     }

@@ -592,6 +592,7 @@ public final class LogStateMachine {
     /** Removes a log that has no name any more. */
     void discard(LogState log) {
         byId.remove(log);
+        returned.forget(log);
         removeBefore(log, log.endOffset());
     }
 

@@ -43,7 +43,6 @@ final class ReturnedLogs {
      */
     void returned(List<LogState> logs, String formerName, String name) {
         if (state.version() < StateVersion.RETURNED_LOGS) {
-            unrecordedEnds.keySet().removeIf(id -> state.byId.stored(id) == null);
             logs.forEach(log -> unrecordedEnds.put(log.id, log.endOffset()));
             return;
         }
@@ -67,6 +66,11 @@ final class ReturnedLogs {
         log.restartProducers(
                 producer -> log.openTransaction(producer.id) == null,
                 producer -> wasRenamed && !state.transactions.knows(producer.id));
+    }
+
+    /** Called when a log is deleted for good. */
+    void forget(LogState log) {
+        unrecordedEnds.remove(log.id);
     }
 
     /** Called when the state leaves version 5. */
