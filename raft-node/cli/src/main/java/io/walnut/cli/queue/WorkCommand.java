@@ -150,26 +150,32 @@ final class WorkCommand extends QueueSubcommand {
     }
 
     /**
-     * Without {@code --} before the program, picocli takes the arguments that it knows, as the {@code -v} of {@code grep -v}. Scripts may have
-     * the other options after the program, so only the two that many programs share are refused.
+     * Without {@code --} before the program, picocli takes the arguments that it knows, as the {@code -v} of {@code grep -v}. The two options that
+     * many programs share are refused. Scripts rely on having the others after the program, so those only cause a warning.
      */
     private void requireWholeCommand() {
         ParseResult parsed = client.spec.commandLine().getParseResult();
         List<String> words = parsed.expandedArgs();
+        List<String> taken = parsed.matchedArgs().stream()
+                .dropWhile(argument -> !argument.equals(parsed.matchedPositional(2)))
+                .filter(OptionSpec.class::isInstance)
+                .map(option -> ((OptionSpec) option).shortestName())
+                .toList();
         boolean lostDelimiter = words.contains("--") && words.size() - 1 - words.indexOf("--") < command.size();
         Optional<String> lost = lostDelimiter
                 ? Optional.of("--")
-                : parsed.matchedArgs().stream()
-                        .dropWhile(argument -> !argument.equals(parsed.matchedPositional(2)))
-                        .filter(OptionSpec.class::isInstance)
-                        .map(option -> ((OptionSpec) option).shortestName())
-                        .filter(List.of("-v", "-o")::contains)
-                        .findFirst();
+                : taken.stream().filter(List.of("-v", "-o")::contains).findFirst();
+        String remedy = "put walnut's options first, then --, then the program and its arguments";
         if (lost.isPresent()) {
             throw new ParameterException(
                     client.spec.commandLine(),
-                    "found '" + lost.get() + "' after the program, so it could belong to the program or to walnut;"
-                            + " put walnut's options first, then --, then the program and its arguments");
+                    "found '" + lost.get() + "' after the program, so it could belong to the program or to walnut; "
+                            + remedy);
+        }
+        if (!taken.isEmpty()) {
+            terminal.err()
+                    .println("walnut: the program does not get " + String.join(", ", taken)
+                            + ", which walnut takes as its own; " + remedy);
         }
     }
 

@@ -239,7 +239,10 @@ class QueueWorkTest {
     @Test
     void theOptionsOfTheWorkerMayFollowAProgramWithoutDelimiter() {
         input("a");
-        ports.cli("", "queue work -v %s %s cat --until-empty --result-log %s-results".formatted(log, log, log));
+        AllPorts.Run run =
+                ports.run("", "queue work -v %s %s cat --until-empty --result-log %s-results".formatted(log, log, log));
+        assertThat(run.code()).isZero();
+        assertThat(run.err()).contains("the program does not get --until-empty, --result-log");
         assertThat(results()).containsExactly("a");
     }
 
