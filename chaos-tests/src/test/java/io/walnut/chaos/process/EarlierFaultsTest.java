@@ -18,6 +18,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -86,16 +87,25 @@ class EarlierFaultsTest {
         return Record.of(value.getBytes(UTF_8), value.getBytes(UTF_8));
     }
 
-    @Test
-    void aNodeThatARestoreIntoAPartitionHasEndedStartsWithAllItsRecords() throws Exception {
+    /** Restores the topic "old" in place of one of the three partitions of "orders". Returns the directory of the backups. */
+    private String restoreIntoTheEmptyPartition(int number) throws Exception {
+        String empty = "orders/" + number;
         walnut.partitioned("old").create(1, LogSettings.KEEP_ALL);
         walnut.partitioned("orders").create(3, LogSettings.KEEP_ALL);
-        for (String log : List.of("old/0", "orders/0", "orders/2")) {
-            walnut.append(log, record(log));
+        for (String log : List.of("old/0", "orders/0", "orders/1", "orders/2")) {
+            if (!log.equals(empty)) {
+                walnut.append(log, record(log));
+            }
         }
         String backups = directory.resolve("backups").toString();
         run("backup", "create", backups);
-        run("backup", "restore-log", backups, "old", "--as", "orders/1");
+        run("backup", "restore-log", backups, "old", "--as", empty);
+        return backups;
+    }
+
+    @Test
+    void aNodeThatARestoreIntoAPartitionHasEndedStartsWithAllItsRecords() throws Exception {
+        String backups = restoreIntoTheEmptyPartition(1);
         run("backup", "create", backups);
         appendToOrdersWithAnEpoch();
         Await.await("the old release has ended", () -> !cluster.running("n1"));
@@ -113,14 +123,7 @@ class EarlierFaultsTest {
 
     @Test
     void theStepsOfTheManualRepairATopicWhoseFirstPartitionARestoreHasReplaced() throws Exception {
-        walnut.partitioned("old").create(1, LogSettings.KEEP_ALL);
-        walnut.partitioned("orders").create(3, LogSettings.KEEP_ALL);
-        for (String log : List.of("old/0", "orders/1", "orders/2")) {
-            walnut.append(log, record(log));
-        }
-        String backups = directory.resolve("backups").toString();
-        run("backup", "create", backups);
-        run("backup", "restore-log", backups, "old", "--as", "orders/0");
+        var _ = restoreIntoTheEmptyPartition(0);
         upgrade();
         run("upgrade", "finalize");
         assertThat(LogContent.of(walnut, "orders/0/0")).containsExactly("old/0");
@@ -156,6 +159,30 @@ class EarlierFaultsTest {
                 () -> InlineProgram.run(List.of("upgrade", "status", "--endpoints", cluster.endpoints()))
                         .out()
                         .contains("release 0.6.0 or later"));
+    }
+
+    @Test
+    void anEntryThatTheOldReleaseAcknowledgedJustBeforeAKillIsNotSkipped() throws Exception {
+        walnut.createLog("fatal");
+        walnut.append("fatal", record("acknowledged"));
+        cluster.kill("n1");
+        String bug = FailingEntryTest.bugAsJvmOption(directory);
+        cluster.start("n1", Map.of("JAVA_TOOL_OPTIONS", bug));
+        Await.await("the node has ended", LocalCluster.START_TIMEOUT, () -> !cluster.running("n1"));
+
+        String entry = FailingEntryTest.entryInLastWords(cluster.node("n1"));
+        cluster.start("n1", Map.of("JAVA_TOOL_OPTIONS", bug, "WALNUT_RAFT_SKIP_ENTRY", entry));
+        // The log lacks the commit mark, unless the kill came late. The node gives this reason in both cases.
+        Path output = cluster.node("n1").outputFile();
+        Await.await(
+                "the node has decided",
+                LocalCluster.START_TIMEOUT,
+                () -> Files.readString(output).matches("(?s).*(may have been acknowledged|skips the commands).*"));
+        assertThat(Files.readString(output)).doesNotContain("skips the commands");
+
+        cluster.kill("n1");
+        start();
+        assertThat(LogContent.of(walnut, "fatal")).containsExactly("acknowledged");
     }
 
     /** Tries several keys, because some belong to the missing partition. */

@@ -1,16 +1,21 @@
 package io.walnut.chaos.process;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
+import io.walnut.client.ClusterMembers;
 import io.walnut.client.LogAppend;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.node.raft.GroupDirectories;
 import io.walnut.testing.Await;
+import io.walnut.wal.Wal;
+import io.walnut.wal.WalOptions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -96,6 +101,44 @@ class FailingEntryTest {
         }
     }
 
+    @Test
+    void aTakeoverSkipsAnEntryOnlyByForceAndOnlyIfNoLeaderIsKnownToHaveAppliedIt() throws Exception {
+        var settings = LocalCluster.Settings.ofNodes(2).with("raft.election-timeout", "2s");
+        try (LocalCluster cluster = LocalCluster.create(directory.resolve("cluster"), settings);
+                Walnut walnut = LogContent.connect(cluster)) {
+            start(cluster, Map.of());
+            NodeLayout standby = cluster.node("n2");
+            var members = new ClusterMembers(walnut);
+            members.drain("n2");
+            members.addStandby(ClusterMembers.Node.parse(
+                    "n2=" + standby.host() + ":" + standby.peerPort() + ":" + standby.clientPort()));
+            walnut.createLog("fatal");
+            walnut.createLog("orders");
+            walnut.append("orders", record("first"));
+            walnut.append("fatal", record("throws"));
+            long appended = walnut.status().commitIndex();
+            Await.await(
+                    "the standby has the next commit mark",
+                    () -> walnut.status(standby.endpoint()).appliedIndex() > appended);
+            cluster.killAll();
+
+            long entry =
+                    Long.parseLong(entryIn(takeOver(standby, "none").expect(1).err()));
+            takeOver(standby, entry + ":force").expect(1).says("a leader has applied it");
+            try (Wal wal = openWal(standby)) {
+                wal.truncateAfter(entry);
+            }
+            takeOver(standby, (entry - 1) + ":force").expect(1).says("cannot apply entry " + entry);
+            takeOver(standby, Long.toString(entry)).expect(1).says("may have been acknowledged", "runbooks.md");
+            takeOver(standby, entry + ":force").expect(0);
+
+            Files.copy(standby.dataDirectory().resolve("takeover.yaml"), configOf(standby), REPLACE_EXISTING);
+            cluster.start("n2");
+            assertThat(LogContent.of(walnut, "orders")).containsExactly("first");
+            assertThat(LogContent.of(walnut, "fatal")).isEmpty();
+        }
+    }
+
     /** Returns the option with which every append to the log "fatal" throws. */
     static String bugAsJvmOption(Path directory) throws Exception {
         Path agent = Path.of(
@@ -115,11 +158,34 @@ class FailingEntryTest {
     }
 
     static String entryInLastWords(NodeLayout node) throws IOException {
-        String lastWords = Files.readAllLines(node.outputFile()).getLast();
+        return entryIn(Files.readAllLines(node.outputFile()).getLast());
+    }
+
+    private static String entryIn(String lastWords) {
         assertThat(lastWords).contains("fatal)", "'An entry cannot be applied' in docs/operate/runbooks.md");
         Matcher entry = Pattern.compile("cannot apply entry (\\d+)").matcher(lastWords);
         assertThat(entry.find()).isTrue();
         return entry.group(1);
+    }
+
+    private Program.Ended takeOver(NodeLayout standby, String skipEntry) throws Exception {
+        return Program.start(
+                        List.of("takeover", "--config", configOf(standby).toString()),
+                        Map.of(
+                                "WALNUT_CLIENT_JAVA_OPTS",
+                                bugAsJvmOption(directory).replace("\"", ""),
+                                "WALNUT_RAFT_SKIP_ENTRY",
+                                skipEntry))
+                .await(LocalCluster.START_TIMEOUT);
+    }
+
+    private static Path configOf(NodeLayout node) {
+        return node.directory().resolve("walnut.yaml");
+    }
+
+    private static Wal openWal(NodeLayout node) throws IOException {
+        Path raft = node.dataDirectory().resolve("raft");
+        return Wal.open(raft.resolve(GroupDirectories.in(raft).getFirst().toString(), "wal"), WalOptions.defaults());
     }
 
     private void backup(LocalCluster cluster, String verb, String... more) {

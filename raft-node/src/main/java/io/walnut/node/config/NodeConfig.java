@@ -8,7 +8,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.UUID;
 import java.util.regex.Pattern;
@@ -63,7 +62,7 @@ public record NodeConfig(
         Append append,
         Snapshot snapshot,
         Duration electionTimeout,
-        OptionalLong skipEntry,
+        Optional<SkipRequest> skipEntry,
         Set<String> refusedCommands,
         Duration finalizeAfter,
         ClientQuota quota,

@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.regex.Pattern;
@@ -151,10 +150,10 @@ final class Settings {
             "1d",
             zeroOrDuration(Duration.ofSeconds(1), Duration.ofDays(3650)),
             "time for which a deleted log or topic can be brought back; 0s for none");
-    static final Setting<OptionalLong> SKIP_ENTRY = new Setting<>(
+    static final Setting<Optional<SkipRequest>> SKIP_ENTRY = new Setting<>(
             "raft.skip-entry",
             "none",
-            Settings::indexOrNone,
+            noneOr(text -> SkipRequest.parse(text.strip())),
             "entry that no member can apply, and that the cluster is to skip if it was never acknowledged");
     static final Setting<Optional<String>> REFUSE_COMMANDS = new Setting<>(
             "raft.refuse-commands",
@@ -536,18 +535,6 @@ final class Settings {
         };
     }
 
-    private static OptionalLong indexOrNone(String given) {
-        String text = given.strip();
-        if (text.equals("none")) {
-            return OptionalLong.empty();
-        }
-        if (!text.matches("[0-9]{1,18}")) {
-            throw new IllegalArgumentException(
-                    "expected the number of an entry, as in the node's last message, or none");
-        }
-        return OptionalLong.of(Long.parseLong(text));
-    }
-
     private static boolean bool(String text) {
         return switch (text.strip().toLowerCase(Locale.ROOT)) {
             case "true" -> true;
@@ -564,7 +551,7 @@ final class Settings {
         return text.equals("none") ? Optional.empty() : Optional.of(path(text));
     }
 
-    private static Function<String, Optional<String>> noneOr(Function<String, String> check) {
+    private static <T> Function<String, Optional<T>> noneOr(Function<String, T> check) {
         return text -> text.equals("none") ? Optional.empty() : Optional.of(check.apply(text));
     }
 

@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.config.SkipRequest;
 import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.raft.transport.Placement;
@@ -12,7 +13,7 @@ import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.OptionalLong;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.function.Consumer;
 
@@ -59,7 +60,7 @@ public record RaftOptions(
         AccessControl access,
         Seeds seeds,
         Placement placement,
-        OptionalLong skipEntry,
+        Optional<SkipRequest> skipEntry,
         Environment environment) {
 
     private static final int KIB = 1024;
@@ -156,7 +157,7 @@ public record RaftOptions(
                 AccessControl.plaintext(nodeId),
                 Seeds.NONE,
                 Placement.UNKNOWN,
-                OptionalLong.empty(),
+                Optional.empty(),
                 Environment.system());
     }
 
@@ -233,8 +234,8 @@ public record RaftOptions(
         return with(draft -> draft.placement = newPlacement);
     }
 
-    public RaftOptions withSkipEntry(OptionalLong index) {
-        return with(draft -> draft.skipEntry = index);
+    public RaftOptions withSkipEntry(Optional<SkipRequest> request) {
+        return with(draft -> draft.skipEntry = request);
     }
 
     public RaftOptions withEnvironment(Environment newEnvironment) {
@@ -283,7 +284,7 @@ public record RaftOptions(
         private AccessControl access;
         private Seeds seeds;
         private Placement placement;
-        private OptionalLong skipEntry;
+        private Optional<SkipRequest> skipEntry;
         private Environment environment;
 
         Draft(RaftOptions from) {

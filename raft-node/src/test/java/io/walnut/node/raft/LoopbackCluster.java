@@ -3,6 +3,7 @@ package io.walnut.node.raft;
 import static io.walnut.testing.Await.await;
 import static java.util.Objects.requireNonNull;
 
+import io.walnut.node.config.SkipRequest;
 import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.SubmitException;
@@ -17,7 +18,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -71,10 +71,10 @@ public final class LoopbackCluster implements AutoCloseable {
     }
 
     public RaftGroupNode start(String id) throws IOException {
-        return start(id, new RecordingState(), OptionalLong.empty());
+        return start(id, new RecordingState(), Optional.empty());
     }
 
-    RaftGroupNode start(String id, RecordingState state, OptionalLong skipEntry) throws IOException {
+    RaftGroupNode start(String id, RecordingState state, Optional<SkipRequest> skipEntry) throws IOException {
         RaftOptions options = settings.apply(RaftOptions.of(id, GROUP, peers, directory(id))
                 .withBindHost("127.0.0.1")
                 .withElectionTimeout(peers.size() == 1 ? HASTY : STEADY)

@@ -4,6 +4,7 @@ import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.config.SkipRequest;
 import io.walnut.node.raft.state.ApplyFailedException;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.logs.StateVersion;
@@ -12,9 +13,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.OptionalLong;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.apache.ratis.server.impl.ElectionPause;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -26,10 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("full")
 class SkippedEntriesTest {
     private static final String BAD = "bad";
-    private static final OptionalLong NO_KEY = OptionalLong.empty();
-
-    /** Long enough for several rounds of a leader that wants to skip an entry. */
-    private static final Duration A_WHILE = Duration.ofSeconds(3);
+    private static final Optional<SkipRequest> NO_KEY = Optional.empty();
 
     @TempDir
     Path directory;
@@ -71,7 +70,7 @@ class SkippedEntriesTest {
                 .orElseThrow();
     }
 
-    private void start(String id, boolean hasBug, OptionalLong skip) throws IOException {
+    private void start(String id, boolean hasBug, Optional<SkipRequest> skip) throws IOException {
         var state = new RecordingState(hasBug ? BAD : "");
         state.setVersion(version);
         cluster.failures().remove(id);
@@ -101,7 +100,7 @@ class SkippedEntriesTest {
         return Objects.requireNonNull(cluster.failures().get(id));
     }
 
-    private void restart(OptionalLong skip, String... ids) throws IOException {
+    private void restart(Optional<SkipRequest> skip, String... ids) throws IOException {
         for (String id : ids) {
             cluster.stop(id);
         }
@@ -116,13 +115,22 @@ class SkippedEntriesTest {
         assertThat(cluster.failures()).isEmpty();
     }
 
-    private void assertNoLeaderServes(String... ids) throws InterruptedException {
-        await("a member leads", () -> cluster.node(ids[0]).leader().isPresent());
-        Thread.sleep(A_WHILE);
+    private static Optional<SkipRequest> key(long entry) {
+        return Optional.of(new SkipRequest(entry, false));
+    }
+
+    private void assertTheLeaderWaits(String reason, String... ids) {
+        await(
+                "the leader waits because " + reason,
+                () -> Stream.of(ids).anyMatch(id -> troubles(id).contains(reason)));
         for (String id : ids) {
             assertThat(cluster.node(id).isReadyLeader()).isFalse();
             assertThat(cluster.node(id).membership().skipped().ranges()).isEmpty();
         }
+    }
+
+    private String troubles(String id) {
+        return cluster.node(id).status().troubles().toString();
     }
 
     @Test
@@ -130,7 +138,7 @@ class SkippedEntriesTest {
         plantBugIn("n1", "n2", "n3");
         cluster.stop(third);
         cluster.submit("third");
-        OptionalLong entry = OptionalLong.of(failTheLeader());
+        Optional<SkipRequest> entry = key(failTheLeader());
 
         restart(entry, leader, follower);
         cluster.submit("after");
@@ -149,7 +157,7 @@ class SkippedEntriesTest {
     void aMemberThatHasAppliedASkippedCommandStopsUntilItHasAnEmptyDisk() throws IOException {
         plantBugIn("n1", "n2", "n3");
         cluster.stop(third);
-        OptionalLong entry = OptionalLong.of(failTheLeader());
+        Optional<SkipRequest> entry = key(failTheLeader());
         cluster.stop(leader);
         cluster.stop(follower);
         // The third member gets the entries from a leader that holds them back, and applies them.
@@ -184,13 +192,13 @@ class SkippedEntriesTest {
         }
         cluster.submit("third");
         cluster.awaitEqual();
-        OptionalLong entry = OptionalLong.of(failTheLeader());
+        Optional<SkipRequest> entry = key(failTheLeader());
         cluster.stop(leader);
         cluster.submit("acknowledged");
 
         start(leader, true, entry);
 
-        assertThat(failedEntry(leader)).isEqualTo(entry.getAsLong());
+        assertThat(failedEntry(leader)).isEqualTo(entry.orElseThrow().index());
         assertThat(cluster.state(cluster.awaitLeader()).texts()).contains(BAD, "acknowledged");
     }
 
@@ -205,10 +213,10 @@ class SkippedEntriesTest {
             cluster.stop(id);
         }
         for (String id : cluster.ids()) {
-            start(id, id.equals(follower), OptionalLong.of(entry));
+            start(id, id.equals(follower), key(entry));
         }
 
-        // Either the leader's commit mark or the rule that every voter must have failed protects the entry.
+        // Either the leader's commit mark or the lack of its failure protects the entry.
         for (String id : List.of(leader, third)) {
             await(id + " holds the entry or has applied it", () -> holds(id) || has(id, BAD));
             assertThat(cluster.node(id).membership().skipped().ranges()).isEmpty();
@@ -224,7 +232,7 @@ class SkippedEntriesTest {
     }
 
     private boolean holds(String id) {
-        return cluster.node(id).status().troubles().toString().contains("is skipped");
+        return troubles(id).contains("is skipped");
     }
 
     private boolean has(String id, String text) {
@@ -238,19 +246,19 @@ class SkippedEntriesTest {
         long acknowledged = cluster.submit("third").index();
         long entry = failTheLeader();
 
-        restart(OptionalLong.of(acknowledged), leader, follower);
+        restart(key(acknowledged), leader, follower);
         await("a member has failed again", () -> !cluster.failures().isEmpty());
         assertThat(failedEntry(cluster.failures().keySet().iterator().next())).isEqualTo(entry);
 
-        restart(OptionalLong.of(entry), leader, follower);
+        restart(key(entry), leader, follower);
         cluster.submit("after");
         assertAllHave("first", "second", "third", "after");
     }
 
     @Test
-    void withoutTheLeadersDiskEveryOtherVoterMustHaveFailed() throws Exception {
+    void withoutTheLeadersDiskASkipMustBeForcedAndEveryOtherVoterMustHaveFailed() throws Exception {
         plantBugIn("n1", "n2", "n3");
-        OptionalLong entry = OptionalLong.of(failTheLeader());
+        Optional<SkipRequest> entry = key(failTheLeader());
         cluster.stop(leader);
         // The others fail as soon as one of them has committed the entry. The last one learns that from a leader that
         // holds it.
@@ -258,12 +266,20 @@ class SkippedEntriesTest {
         String failed = cluster.failures().containsKey(follower) ? follower : third;
         String other = failed.equals(follower) ? third : follower;
         restart(entry, failed);
-        assertThat(failedEntry(other)).isEqualTo(entry.getAsLong());
+        assertThat(failedEntry(other)).isEqualTo(entry.orElseThrow().index());
         restart(entry, other);
-        assertNoLeaderServes(follower, third);
+        assertTheLeaderWaits("may have been acknowledged; start " + leader, follower, third);
 
         DurableFiles.deleteTree(cluster.directory(leader));
         start(leader, true, entry);
+        assertTheLeaderWaits("may have been acknowledged; see", follower, third);
+        cluster.stop(leader);
+
+        Optional<SkipRequest> forced = entry.map(request -> new SkipRequest(request.index(), true));
+        restart(forced, follower, third);
+        assertTheLeaderWaits("a failure at every voter; start " + leader, follower, third);
+
+        start(leader, true, forced);
         cluster.submit("after");
         assertAllHave("first", "second", "after");
     }
@@ -273,10 +289,10 @@ class SkippedEntriesTest {
         version = StateVersion.SKIPPED_ENTRIES - 1;
         plantBugIn("n1", "n2", "n3");
         cluster.stop(third);
-        OptionalLong entry = OptionalLong.of(failTheLeader());
+        Optional<SkipRequest> entry = key(failTheLeader());
 
         restart(entry, leader, follower);
-        assertNoLeaderServes(leader, follower);
+        assertTheLeaderWaits("the upgrade is not finalized", leader, follower);
 
         start(third, true, entry);
         cluster.submit("after");

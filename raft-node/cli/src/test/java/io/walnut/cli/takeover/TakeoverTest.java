@@ -140,17 +140,13 @@ class TakeoverTest {
         assertThat(recordsOfTheNewCluster()).isEqualTo(RECORDS);
     }
 
-    @Test
-    void anEntryIsSkippedOnRequestUnlessItIsKnownToHaveBeenApplied() throws Exception {
-        long last = endTheLogWithTheLastRecord();
+    @ParameterizedTest
+    @ValueSource(strings = {"", ":force"})
+    void anEntryThatCanBeAppliedIsNeverSkipped(String suffix) throws Exception {
         Map<String, String> keys = keys(1, data);
-
-        keys.put("raft.skip-entry", "5");
-        assertThat(takeOver(1, keys)).contains("may have been acknowledged");
-
-        keys.put("raft.skip-entry", Long.toString(last));
+        keys.put("raft.skip-entry", endTheLogWithTheLastRecord() + suffix);
         takeOver(0, keys);
-        assertThat(recordsOfTheNewCluster()).isEqualTo(RECORDS.subList(0, RECORDS.size() - 1));
+        assertThat(recordsOfTheNewCluster()).isEqualTo(RECORDS);
     }
 
     private long endTheLogWithTheLastRecord() throws Exception {

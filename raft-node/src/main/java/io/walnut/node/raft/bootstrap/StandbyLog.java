@@ -1,12 +1,15 @@
 package io.walnut.node.raft.bootstrap;
 
+import io.walnut.node.config.SkipRequest;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.SkippedEntries;
 import io.walnut.node.raft.members.StoredMembers;
 import io.walnut.node.raft.repair.OfflineRepair;
 import io.walnut.node.raft.snapshot.SnapshotStore;
+import io.walnut.node.raft.state.ApplyFailedException;
 import io.walnut.node.raft.state.LogsState;
+import io.walnut.node.raft.state.SkipRule;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.storage.SnapshotFit;
@@ -45,10 +48,13 @@ final class StandbyLog implements AutoCloseable {
     private static final Pattern SET_ASIDE = Pattern.compile("(damaged-|dropped).*|.*\\.(quarantined|report)");
 
     private final String nodeId;
-    private final OptionalLong skipEntry;
+    private final Optional<SkipRequest> skipEntry;
     private final Path group;
     private final SnapshotStore snapshots;
     private final Wal wal;
+
+    /** Whether {@link #skipOnRequest} has accepted {@link #skipEntry}. */
+    private boolean skipsTheRest;
 
     /** Recovers from a crash as a start of the node would. */
     StandbyLog(RaftOptions standby) throws IOException {
@@ -138,23 +144,38 @@ final class StandbyLog implements AutoCloseable {
         link(group, target.resolve(KEPT), damaged ? _ -> true : SET_ASIDE.asMatchPredicate());
     }
 
-    /** Returns what the cluster has skipped, and all from the entry that {@code raft.skip-entry} names. No leader is left to decide that. */
     private SkippedEntries skipped() throws IOException {
         SkippedEntries known = configuration().map(SkippedEntries::in).orElse(SkippedEntries.NONE);
-        if (skipEntry.isEmpty() || known.find(skipEntry.getAsLong()).isPresent()) {
-            return known;
-        }
-        long first = skipEntry.getAsLong();
-        boolean applied = first <= snapshotIndex();
-        for (long index = lastIndex(); index > first && !applied; index--) {
+        return skipsTheRest
+                ? known.with(new SkippedEntries.Range(skipEntry.orElseThrow().index(), lastIndex()))
+                : known;
+    }
+
+    /**
+     * Lets the next {@link #copyTo} skip the commands from the one that has just thrown, if {@code raft.skip-entry} forces that. No leader is
+     * left to confirm that they were never acknowledged.
+     *
+     * @throws ApplyFailedException the given one, if the key does not name that entry
+     */
+    void skipOnRequest(ApplyFailedException failure) throws IOException {
+        long first = failure.index();
+        SkipRequest request = skipEntry.filter(given -> given.index() == first).orElseThrow(() -> failure);
+        for (long index = lastIndex(); index > first; index--) {
             LogEntryProto entry = EntryBytes.decode(wal.read(index).payload());
-            applied = entry.hasMetadataEntry() && entry.getMetadataEntry().getCommitIndex() >= first;
+            if (entry.hasMetadataEntry() && entry.getMetadataEntry().getCommitIndex() >= first) {
+                throw new IOException(
+                        "does not skip entry " + first + ": a leader has applied it, so it may have been acknowledged;"
+                                + " take over with the release that the cluster ran",
+                        failure);
+            }
         }
-        if (applied) {
-            throw new IOException("raft.skip-entry names entry " + first
-                    + ", which has been applied and may have been acknowledged; remove that key");
+        if (!request.forced()) {
+            throw new IOException(
+                    "cannot skip entry " + first + ": the leader that wrote it has not reported the failure,"
+                            + " so it may have been acknowledged; see " + SkipRule.RUNBOOK,
+                    failure);
         }
-        return known.with(new SkippedEntries.Range(first, lastIndex()));
+        skipsTheRest = true;
     }
 
     private static WalCorruptException noCopy(String what) {

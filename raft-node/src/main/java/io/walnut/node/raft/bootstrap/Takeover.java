@@ -3,6 +3,7 @@ package io.walnut.node.raft.bootstrap;
 import io.walnut.node.raft.GroupDirectories;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.members.Member;
+import io.walnut.node.raft.state.ApplyFailedException;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.TakeoverMark;
@@ -119,7 +120,7 @@ public final class Takeover {
         VoteStore.requireOwner(standby.groupDirectory(), standby.groupId(), standby.nodeId());
         try (StandbyLog log = new StandbyLog(standby)) {
             Optional<Member> self = log.self();
-            outcome = self.filter(Member::votes).isPresent() ? earlierOutcome() : build(log, self);
+            outcome = self.filter(Member::votes).isPresent() ? earlierOutcome() : buildOrSkip(log, self);
         } catch (IOException | RuntimeException e) {
             // The links would keep the space of segments that the standby deletes later.
             try (Closeable _ = () -> DurableFiles.deleteTree(scratch)) {
@@ -136,6 +137,17 @@ public final class Takeover {
                         () -> new IOException(
                                 "node " + standby.nodeId() + " is a voter, expected a standby;"
                                         + " if its cluster has lost its majority for good, start it and run 'walnut backup create --allow-stale' and 'walnut restore'"));
+    }
+
+    /** An entry is skipped only after it has thrown, so a wrong number in {@code raft.skip-entry} drops nothing. */
+    private Outcome buildOrSkip(StandbyLog log, Optional<Member> self) throws IOException {
+        try {
+            return build(log, self);
+        } catch (ApplyFailedException e) {
+            log.skipOnRequest(e);
+            DurableFiles.deleteTree(scratch);
+            return build(log, self);
+        }
     }
 
     private Outcome build(StandbyLog log, Optional<Member> self) throws IOException {

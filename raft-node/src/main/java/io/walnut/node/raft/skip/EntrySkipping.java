@@ -1,5 +1,6 @@
 package io.walnut.node.raft.skip;
 
+import io.walnut.node.config.SkipRequest;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.members.MembershipChanges;
@@ -19,7 +20,6 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -53,6 +53,7 @@ public final class EntrySkipping implements SkipRule {
     private static final long NO_ENTRY = -1;
 
     private final long requested;
+    private final boolean forced;
     private final Membership members;
     private final ReplicatedState state;
     private final FailureFile failures;
@@ -80,12 +81,13 @@ public final class EntrySkipping implements SkipRule {
 
     /** @param onFailure stops this member, whose state has turned out to differ from that of the group */
     public EntrySkipping(
-            OptionalLong requested,
+            Optional<SkipRequest> request,
             Path groupDirectory,
             Membership members,
             ReplicatedState state,
             Consumer<Throwable> onFailure) {
-        this.requested = requested.orElse(NO_ENTRY);
+        this.requested = request.map(SkipRequest::index).orElse(NO_ENTRY);
+        this.forced = request.filter(SkipRequest::forced).isPresent();
         this.members = members;
         this.state = state;
         this.failures = new FailureFile(groupDirectory);
@@ -235,7 +237,8 @@ public final class EntrySkipping implements SkipRule {
 
     private void decide() throws IOException, InterruptedException {
         long lastIndex = division().getRaftLog().getNextIndex() - 1;
-        switch (SkipDecision.of(members.members(), reports(), state.version() >= StateVersion.SKIPPED_ENTRIES)) {
+        boolean allCanSkip = state.version() >= StateVersion.SKIPPED_ENTRIES;
+        switch (SkipDecision.of(members.members(), reports(), allCanSkip, forced)) {
             case SkipDecision.Skip _ -> {
                 decided = new Range(requested, lastIndex);
                 holding = false;

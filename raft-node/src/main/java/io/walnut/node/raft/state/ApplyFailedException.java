@@ -4,6 +4,8 @@ package io.walnut.node.raft.state;
 public final class ApplyFailedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
+    private final long index;
+
     /** @param command describes the command, without its records */
     public ApplyFailedException(long index, String command, Throwable cause) {
         super(
@@ -11,5 +13,11 @@ public final class ApplyFailedException extends RuntimeException {
                         + "; this is a bug in Walnut or faulty hardware, and the stored records are intact; see "
                         + SkipRule.RUNBOOK,
                 cause);
+        this.index = index;
+    }
+
+    /** Returns the entry that holds the command. */
+    public long index() {
+        return index;
     }
 }
