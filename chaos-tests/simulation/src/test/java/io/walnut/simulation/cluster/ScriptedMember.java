@@ -66,6 +66,7 @@ final class ScriptedMember implements RaftMember {
         this.view = new LogView(replicated, _ -> node.disk::read);
         this.clock = new ClusterClock(new ClockSource(), node.environment);
         this.applied = node.disk.loadSnapshot(replicated);
+        group.model.returns.loaded(applied);
         replicated.onWork(this::maintainSoon);
     }
 

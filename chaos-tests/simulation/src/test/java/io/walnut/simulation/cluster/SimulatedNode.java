@@ -199,6 +199,7 @@ public final class SimulatedNode {
         leader.takeSnapshot();
         disk.install(leader.disk.snapshot().orElseThrow(), leader.disk.entries());
         member.applied = disk.loadSnapshot(member.replicated);
+        group.model.returns.loaded(member.applied);
         member.passBarriers();
         member.maintainSoon();
         return true;

@@ -63,7 +63,7 @@ final class BatchSender {
     /** The logs in which the sender has reused sequences. An abandoned batch may have taken them first. */
     private final Set<String> reusedIn = new HashSet<>();
 
-    private record SentBatch(List<WrittenRecord> records, ProduceRequest request) {}
+    private record SentBatch(List<WrittenRecord> records, int sequence, ProduceRequest request) {}
 
     /** The transactional id is null for a producer that is only idempotent. */
     BatchSender(BrokerConnections brokers, String transactionalId, ProducerEpoch producer) {
@@ -88,7 +88,8 @@ final class BatchSender {
             WrittenRecord before =
                     pending.isEmpty() ? null : pending.getLast().records.getFirst();
             scene.model.promises.whenAppended(records.getFirst(), appended.andThen(record -> judge(record, before)));
-            pending.add(new SentBatch(records, request(log, records, Scene.pick(random, CODECS))));
+            pending.add(new SentBatch(
+                    records, nextSequences.getOrDefault(log, 0), request(log, records, Scene.pick(random, CODECS))));
         }
         for (int attempt = 0; attempt < (impatient ? 1 : BrokerConnections.ATTEMPTS) && !pending.isEmpty(); attempt++) {
             List<SentBatch> sent = List.copyOf(pending);
@@ -111,7 +112,7 @@ final class BatchSender {
                 SentBatch batch = sent.get(i);
                 brokers.client.say("gets " + (error == Errors.NONE ? "offset " + answer.baseOffset() : error) + " for "
                         + batch.records);
-                errors.judge(error, producer.producerId(), log);
+                errors.judge(error, producer, log, batch.sequence);
                 if (error == Errors.NONE) {
                     scene.model.promises.acknowledged(log, answer.baseOffset(), batch.records);
                     pending.remove(batch);

@@ -7,6 +7,7 @@ import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Result.Reason;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -31,6 +32,14 @@ record ProducerErrors(Scene scene, long sinceIndex, long sinceNanos) {
                 scene.scheduler.nanoTime());
     }
 
+    /** For a batch that begins at a sequence. */
+    void judge(Errors error, ProducerEpoch producer, String log, int sequence) {
+        if (error != Errors.POLICY_VIOLATION
+                || !scene.model.returns.mayRefuseAppend(log, producer.producerId(), producer.epoch(), sequence)) {
+            judge(error, producer.producerId(), log);
+        }
+    }
+
     /** The log is null for a request about a transaction. */
     void judge(Errors error, long producerId, String log) {
         Model model = scene.model;
@@ -46,7 +55,6 @@ record ProducerErrors(Scene scene, long sinceIndex, long sinceNanos) {
             case MESSAGE_TOO_LARGE -> wasEver(log, found -> found.setting(Setting.MAX_RECORD_BYTES) > 0);
             case POLICY_VIOLATION ->
                 refused(Reason.LOG_SEALED, Reason.FENCED)
-                        || (log != null && model.mayRefuseRepeats(log))
                         || scene.troubles.explain(Code.REFUSED, sinceNanos)
                         || scene.troubles.explain(Code.HEAP_FULL, sinceNanos);
             default -> BrokerConnections.isRetriable(error);

@@ -45,6 +45,7 @@ public final class Model {
     public final ModelLimits limits = new ModelLimits(this);
 
     public final ModelDeletions deletions = new ModelDeletions(this);
+    public final ModelReturns returns = new ModelReturns(this);
     public final WrongClocks clocks = new WrongClocks();
 
     /** The last entry that has pinned a transaction, or -1. */
@@ -65,7 +66,6 @@ public final class Model {
     long upgradedMs = Long.MIN_VALUE;
 
     long upgradedIndex = -1;
-    private boolean hadVersion5;
 
     private final NavigableMap<Long, ModelLog> logs = new TreeMap<>();
     private final NavigableMap<Long, SortedMap<String, String>> access = new TreeMap<>(Map.of(-1L, new TreeMap<>()));
@@ -177,6 +177,7 @@ public final class Model {
             command = Command.decode(encoded.duplicate());
             versionBefore = replica.version();
             result = replica.apply(index, encoded.duplicate());
+            returns.applied(versionBefore);
             judge(command, result);
             Command accepted = result instanceof Result.Rejected ? null : command;
             logs().forEach(log -> compare(log, accepted));
@@ -205,19 +206,6 @@ public final class Model {
     public Runnable watch(Runnable action) {
         watchers.add(action);
         return () -> watchers.remove(action);
-    }
-
-    /**
-     * Returns whether a log of this name may refuse a repeated sequence, because it has been undeleted. See "Idle producers" in
-     * docs/reference/errors.md, and "Before version 6" in docs/operate/upgrades.md.
-     */
-    public boolean mayRefuseRepeats(String name) {
-        return hadVersion5 || named(name).anyMatch(log -> !log.absences.isEmpty());
-    }
-
-    /** Returns whether the state has been in the version that does not store which logs have returned. */
-    public boolean hadVersion5() {
-        return hadVersion5;
     }
 
     /** Returns whether the state has refused something for this reason after an index. The model has judged that refusal. */
@@ -426,7 +414,6 @@ public final class Model {
             case Command.Upgrade upgrade -> {
                 upgradedMs = nowMs;
                 upgradedIndex = index;
-                hadVersion5 |= replica.version() == StateVersion.SOFT_DELETES;
                 if (versionBefore < StateVersion.STORED_TOPICS && topics.areStored()) {
                     storedTopicsIndex = index;
                     topics.switched(createdAsTopics);

@@ -118,6 +118,7 @@ public final class ModelProducers {
             if (producer.batches.size() > REMEMBERED_BATCHES) {
                 producer.batches.removeFirst();
             }
+            model.returns.appended(log, item);
             producer.next = item.sequence() + item.count();
             producer.total += item.count();
             producer.usedMs = batch.timestampMs();

@@ -211,8 +211,12 @@ public final class SimulatedClient implements CallContext.Source {
 
     public Reasons reasonsToRefuse(NewBatch batch) {
         Reasons reasons = scene.reasonsToRefuse(batch.log(), WrittenRecord.decode(batch.records()));
-        if (batch.producer() != null) {
-            reasons.may(Code.OUT_OF_SEQUENCE, () -> scene.model.mayRefuseRepeats(batch.log()));
+        NewBatch.Stamp stamp = batch.producer();
+        if (stamp != null) {
+            reasons.may(
+                    Code.OUT_OF_SEQUENCE,
+                    () -> scene.model.returns.mayRefuseAppend(
+                            batch.log(), stamp.producerId(), stamp.epoch(), stamp.sequence()));
         }
         if (batch.expectedOffset().isPresent()) {
             reasons.may(Code.OFFSET_MISMATCH, batch.log(), log -> log.stableOffset() < log.end);

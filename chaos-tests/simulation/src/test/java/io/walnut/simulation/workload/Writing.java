@@ -122,7 +122,12 @@ public final class Writing implements Activity {
 
     private void resolve(ModelLog log, NewBatch.Stamp stamp, WrittenRecord first) throws Exception {
         boolean applied = writer.call(
-                        scene.reasons().log(log.name).may(Code.OUT_OF_SEQUENCE, scene.model::hadVersion5),
+                        scene.reasons()
+                                .log(log.name)
+                                .may(
+                                        Code.OUT_OF_SEQUENCE,
+                                        () -> scene.model.returns.mayRefuseResolve(
+                                                log.name, stamp.producerId(), stamp.epoch(), stamp.sequence())),
                         (node, call) -> node.service().producers().resolve(call, log.name, stamp))
                 > stamp.sequence();
         writer.say("resolves that its append " + (applied ? "was applied" : "was not applied"));

@@ -1,0 +1,80 @@
+package io.walnut.simulation.model;
+
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+
+/**
+ * Knows which sequences a log may refuse, because it cannot tell a retry from new records. "Idle producers" in docs/reference/errors.md says
+ * of an undeleted log: "A sequence from before is refused." "Before version 6" in docs/operate/upgrades.md says that a leader "refuses the
+ * retry of a batch that is not newer than the snapshot with which it started", and that "batches from before the switch keep this trait".
+ */
+public final class ModelReturns {
+    private final Model model;
+    private final List<Batch> batches = new ArrayList<>();
+
+    /** The last entry that has advanced the time of the logs. Later entries are not newer than it. */
+    private long tickIndex = -1;
+
+    private long timeMs;
+
+    /** The last entry that was applied in version 5. */
+    private long version5Index = -1;
+
+    private long loadedIndex = -1;
+
+    private record Batch(ModelLog log, Command.AppendItem item, long index, long tickIndex) {}
+
+    ModelReturns(Model model) {
+        this.model = model;
+    }
+
+    /** Called for each command, before it is judged. */
+    void applied(int versionBefore) {
+        if (model.replica.timeMs() > timeMs) {
+            tickIndex = model.index();
+        }
+        timeMs = model.replica.timeMs();
+        if (versionBefore == StateVersion.SOFT_DELETES || model.version() == StateVersion.SOFT_DELETES) {
+            version5Index = model.index();
+        }
+    }
+
+    void appended(ModelLog log, Command.AppendItem item) {
+        batches.add(new Batch(log, item, model.index(), tickIndex));
+    }
+
+    /** Called when a member loads a snapshot. */
+    public void loaded(long snapshotIndex) {
+        loadedIndex = Math.max(loadedIndex, snapshotIndex);
+    }
+
+    /** Returns whether an append that begins at this sequence may be refused. */
+    public boolean mayRefuseAppend(String log, long producerId, int epoch, long sequence) {
+        return wasUsed(log, producerId, epoch, sequence, batch -> mayBeDoubted(batch, ModelRecord.NEVER));
+    }
+
+    /** Only a return in version 5 keeps a log from resolving an outcome. */
+    public boolean mayRefuseResolve(String log, long producerId, int epoch, long sequence) {
+        return wasUsed(log, producerId, epoch, sequence, batch -> mayBeDoubted(batch, version5Index));
+    }
+
+    private boolean mayBeDoubted(Batch batch, long lastReturn) {
+        return batch.tickIndex <= Math.min(loadedIndex, version5Index)
+                || batch.log.absences.asRanges().stream()
+                        .anyMatch(absence ->
+                                batch.index < absence.lowerEndpoint() && absence.upperEndpoint() <= lastReturn);
+    }
+
+    private boolean wasUsed(String log, long producerId, int epoch, long sequence, Predicate<Batch> condition) {
+        return batches.stream()
+                .anyMatch(batch -> batch.item.producerId() == producerId
+                        && batch.item.producerEpoch() == epoch
+                        && batch.item.sequence() <= sequence
+                        && sequence < batch.item.sequence() + batch.item.count()
+                        && batch.log.name.equals(log)
+                        && condition.test(batch));
+    }
+}
