@@ -75,8 +75,7 @@ public final class KnownProducers {
                 && log.readProducers(producers -> {
                     ProducerState known = producers.get(item.producerId());
                     return known != null
-                            && !known.isOpened()
-                            && known.nextSequence == 0
+                            && known.hasJustRestarted()
                             && Integer.compareUnsigned(known.epoch, item.producerEpoch()) > 0;
                 });
     }

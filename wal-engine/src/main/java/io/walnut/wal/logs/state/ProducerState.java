@@ -102,6 +102,11 @@ public final class ProducerState {
         forgetEpochsBelow(newEpoch);
     }
 
+    /** Returns whether nothing has happened since a {@link #restart}. Whatever else ends an epoch remembers that epoch. */
+    public boolean hasJustRestarted() {
+        return !isOpened() && nextSequence == 0 && recordsOf(epoch - 1) == FORGOTTEN;
+    }
+
     /** Returns the stored time of its last batch in this epoch, or -1. */
     public long lastAppendMs() {
         return window.isEmpty() ? -1 : window.getLast().timestampMs;

@@ -45,6 +45,7 @@ class ReturnedLogsTest {
                 state = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(state)));
             case "switch" -> apply(new Command.Upgrade(StateVersion.RETURNED_LOGS));
             case "open" -> apply(new Command.OpenProducer(LOG, PRODUCER, 1, false));
+            case "resolve" -> apply(new Command.ResolveProducer(LOG, PRODUCER, 1, 0));
             case "first" -> assertThat(append(0, 1)).isEqualTo("stored");
             case "next" -> assertThat(append(1, 1)).isEqualTo("stored");
             case "undelete-another" -> {
@@ -79,6 +80,8 @@ class ReturnedLogsTest {
               6       | first as-a next                   | 0        | 1       | ambiguous
               6       | first as-a next                   | 1        | 1       | retry
               6       | first as-a                        | 5        | 1       | OUT_OF_SEQUENCE
+              6       | first as-a resolve                | 1        | 1       | FENCED
+              6       | first resolve as-a                | 1        | 1       | FENCED
               6       | open first as-b                   | 0        | 1       | ambiguous
               5       | first                             | 0        | 1       | retry
               5       | first switch                      | 0        | 1       | retry
