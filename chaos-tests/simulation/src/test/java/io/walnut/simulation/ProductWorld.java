@@ -105,7 +105,7 @@ public final class ProductWorld implements World {
         int oldest = group.model.limits.maxProducers < 10_000 ? 2 : 1;
         int version = Math.min(
                 StateVersion.latest(),
-                Scene.pick(random, List.of(oldest, 2, 3, 3, 3, 4, 4, 5)) + 9 * random.nextInt(3));
+                Scene.pick(random, List.of(oldest, 2, 3, 3, 4, 4, 5, 5, 5, 5)) + 9 * random.nextInt(3));
         if (version < StateVersion.latest()) {
             group.commit(1, scheduler.millis(), new Command.Upgrade(version).encode());
             group.commit(1, scheduler.millis(), new Command.Create(scheduler.millis(), "b").encode());
