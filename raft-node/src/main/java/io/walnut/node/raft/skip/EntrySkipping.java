@@ -128,7 +128,7 @@ public final class EntrySkipping implements SkipRule {
             if (due.first() != index) {
                 throw appliedHere(due);
             }
-            LOG.warn("node={}: skips the commands in the entries {}", division().getId(), due);
+            LOG.info("node={}: passes over the skipped entries {}", division().getId(), due);
             tentative = due;
         }
         return due != null;
@@ -239,8 +239,13 @@ public final class EntrySkipping implements SkipRule {
         long lastIndex = division().getRaftLog().getNextIndex() - 1;
         boolean allCanSkip = state.version() >= StateVersion.SKIPPED_ENTRIES;
         switch (SkipDecision.of(members.members(), reports(), allCanSkip, forced)) {
-            case SkipDecision.Skip _ -> {
+            case SkipDecision.Skip(boolean proven) -> {
                 decided = new Range(requested, lastIndex);
+                LOG.warn(
+                        "node={}: skips the commands in the entries {}{}",
+                        division().getId(),
+                        decided,
+                        proven ? "" : " by force, without proof that none was acknowledged");
                 holding = false;
             }
             case SkipDecision.Apply(String reason) -> refuse(reason);

@@ -12,7 +12,7 @@ import java.util.function.Predicate;
  * failures of the other members prove nothing, because it may have run another release.
  */
 sealed interface SkipDecision {
-    record Skip() implements SkipDecision {}
+    record Skip(boolean proven) implements SkipDecision {}
 
     /** The entry must not be skipped. */
     record Apply(String reason) implements SkipDecision {}
@@ -43,7 +43,7 @@ sealed interface SkipDecision {
                     + String.join(", ", silent) + " with release 0.6.0 or later");
         }
         if (failedAtItsLeader) {
-            return new Skip();
+            return new Skip(true);
         }
         if (!forced) {
             return new Wait("the leader that wrote it has not reported the failure, so it may have been acknowledged; "
@@ -57,11 +57,12 @@ sealed interface SkipDecision {
                 .filter(id -> reports.get(id) != EntryReport.EMPTY)
                 .toList();
         if (untried.isEmpty() && 2 * notFailed.size() < voters.size()) {
-            return new Skip();
+            return new Skip(false);
         }
         return new Wait("a forced skip needs a failure at every voter; start "
                 + String.join(", ", untried.isEmpty() ? notFailed : untried)
-                + " without raft.skip-entry, wait until the node ends at that entry, and start it with the key");
+                + " without raft.skip-entry, wait until the node ends at that entry, and start it with the key;"
+                + " if its disk is gone, start it with an empty one");
     }
 
     private static List<String> ids(List<Member> members, Predicate<Member> condition) {
