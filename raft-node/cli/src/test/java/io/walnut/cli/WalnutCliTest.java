@@ -340,6 +340,7 @@ class WalnutCliTest {
                 new Bad(ExitCode.USAGE, "'--from': 'abc' is not a whole number", "read", "log", "--from", "abc"),
                 new Bad(ExitCode.USAGE, "'--seconds': '1s' is not a whole", "bench", "append", "--seconds", "1s"),
                 new Bad(ExitCode.USAGE, "'99999999999' is too large", "bench", "append", "--seconds", "99999999999"),
+                new Bad(ExitCode.USAGE, "put -- before the program", "queue", "work", "log", "q", "sh", "-c", "true"),
                 new Bad(ExitCode.USAGE, "unknown option '--fro' (did you mean '--from'?)", "read", "log", "--fro", "1"),
                 new Bad(ExitCode.USAGE, "unknown command 'creat' (did you mean 'create'?)", "log", "creat"),
                 new Bad(ExitCode.USAGE, "unknown command 'nosuch'; see 'walnut --help'", "nosuch"),

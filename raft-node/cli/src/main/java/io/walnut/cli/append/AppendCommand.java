@@ -74,7 +74,8 @@ public final class AppendCommand implements Callable<Integer> {
     @Option(
             names = "--resume",
             paramLabel = "NAME",
-            description = "Continue where earlier runs with this name stopped: skip the lines that they have appended.")
+            description =
+                    "Continue where earlier runs with this name stopped: skip the lines that they have appended. Not for topics.")
     Optional<String> resume = Optional.empty();
 
     @Option(names = "--no-progress", description = "Show no progress bar.")
@@ -258,8 +259,9 @@ public final class AppendCommand implements Callable<Integer> {
             return Partitions.of(walnut, log);
         } catch (WalnutException.LogNotFound e) {
             terminal.err()
-                    .println("walnut: " + e.getMessage() + "; create it with 'walnut log create " + log
-                            + "', or append with --create");
+                    .println("walnut: " + e.getMessage() + "; create it with 'walnut log create "
+                            + (log.startsWith("-") ? "-- " : "") + log
+                            + "', or append with --create; if it was deleted by mistake, use 'walnut log undelete'");
             throw new QuietExitException(ExitCode.LOG_NOT_FOUND, e);
         }
     }

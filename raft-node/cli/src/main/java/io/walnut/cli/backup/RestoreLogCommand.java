@@ -100,9 +100,12 @@ final class RestoreLogCommand implements Callable<Integer> {
                     && replay.toIndex() == restored.index()
                     && replay.deleted() != null
                     && replay.mayDelete(log);
-            if (!deleted && (followsDeletion || restored.state().deletedLogs().has(log))) {
+            if (!deleted && restored.state().deletedLogs().has(log)) {
                 err.println(Printable.of(
                         "walnut: the backup also has an earlier, deleted '" + log + "'; --deleted chooses that one"));
+            } else if (!deleted && followsDeletion) { // the backup does not say whether that deletion was undone
+                err.println(Printable.of("walnut: '" + log + "' was deleted before this point; unless it was undeleted,"
+                        + " that was an earlier log, and --deleted chooses that one"));
             }
             if (!point.isGiven()) {
                 restore.gapAfter(restored.index())

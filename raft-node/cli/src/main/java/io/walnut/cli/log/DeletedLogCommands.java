@@ -47,7 +47,7 @@ final class DeletedLogCommands {
         if (found.isEmpty()) {
             var missing = new BadInputException(
                     "no deleted log or topic '" + name + "'" + (id == null ? "" : " with the id " + id)
-                            + " is kept; see 'walnut log ls --deleted'. If its deletion is final, only 'walnut backup restore-log' can bring it back; docs/operate/recovery.md says when that happens");
+                            + " is kept, or you may not describe it; see 'walnut log ls --deleted'. If its deletion is final, only 'walnut backup restore-log' can bring it back; docs/operate/recovery.md says when that happens");
             terminal.err().println(Printable.of("walnut: " + missing.getMessage()));
             throw new QuietExitException(ExitCode.LOG_NOT_FOUND, missing);
         }
@@ -100,9 +100,9 @@ final class DeletedLogCommands {
                 report(name, walnut.undelete(chosen, name, keepExpired));
             } catch (WalnutException.LogExists e) {
                 terminal.err()
-                        .println(
-                                "walnut: the name is taken; choose another one with --as, or first remove the log that has it");
-                throw e;
+                        .println(Printable.of("walnut: " + e.getMessage()
+                                + "; choose another name with --as, or first remove the log that has it"));
+                throw new QuietExitException(ExitCode.of(e), e);
             }
             Map<String, @Nullable Object> row = row(chosen);
             row.put("name", name);

@@ -129,6 +129,11 @@ final class ArgumentSyntax implements IParameterPreprocessor {
                 .anyMatch(parameter -> parameter.index().contains(position));
     }
 
+    static boolean takesProgram(CommandSpec command) {
+        return command.positionalParameters().stream()
+                .anyMatch(parameter -> parameter.paramLabel().equals(PROGRAM));
+    }
+
     /** Picocli would print the help and exit with 0 before the command could object, as in {@code queue work jobs q grep -h}. */
     private static void checkNoHelpForProgram(CommandSpec command, OptionSpec option, String word, int position) {
         if ((option.usageHelp() || option.versionHelp())

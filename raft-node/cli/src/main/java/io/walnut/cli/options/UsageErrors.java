@@ -118,7 +118,10 @@ public final class UsageErrors {
                         .filter(similar -> similar.startsWith(beginning))
                         .findFirst()
                         .map(similar -> " (did you mean '" + similar + "'?)")
-                        .orElse("");
+                        .orElse("")
+                + (ArgumentSyntax.takesProgram(spec)
+                        ? "; if it belongs to the program, put -- before the program"
+                        : "");
     }
 
     private static long number(String text, long max) {
@@ -144,7 +147,7 @@ public final class UsageErrors {
     /** Java takes an empty path for the working directory, but it usually comes from a variable that is not set. */
     private static Path path(String text) {
         if (text.isEmpty()) {
-            throw new TypeConversionException("the path is empty; for the working directory, write '.'");
+            throw new TypeConversionException("the path is empty; expected a file or a directory, such as '.'");
         }
         return Path.of(text);
     }
