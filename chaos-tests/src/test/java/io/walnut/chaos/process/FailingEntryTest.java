@@ -13,6 +13,7 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.testing.Await;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
@@ -102,6 +103,42 @@ class FailingEntryTest {
     }
 
     @Test
+    void theBackupsOfARestoredClusterSkipWhatItsSourceHasSkipped() throws Exception {
+        try (LocalCluster cluster =
+                        LocalCluster.create(directory.resolve("cluster"), LocalCluster.Settings.ofNodes(1));
+                Walnut walnut = LogContent.connect(cluster)) {
+            NodeLayout node = cluster.node("n1");
+            start(cluster, Map.of("JAVA_TOOL_OPTIONS", bugAsJvmOption(directory)));
+            walnut.createLog("fatal");
+            walnut.createLog("orders");
+            walnut.append("orders", record("keeps the first segment"));
+            try (Walnut sender = LogContent.connect(cluster)) {
+                var _ = sender.appendAsync("fatal", record("skipped"));
+                Await.await("the node has ended", LocalCluster.START_TIMEOUT, () -> !cluster.running("n1"));
+            }
+            start(cluster, Map.of("WALNUT_RAFT_SKIP_ENTRY", entryInLastWords(node)));
+            walnut.append("fatal", record("acknowledged"));
+            long point = walnut.status().commitIndex();
+            backup(cluster, "create");
+            cluster.killAll();
+
+            Path backups = Files.move(directory.resolve("backups"), directory.resolve("old-backups"));
+            DurableFiles.deleteTree(node.dataDirectory());
+            InlineProgram.run(List.of(
+                            "restore", backups.toString(), "--dir=" + node.dataDirectory(), "--peers=" + peer(node)))
+                    .expect(0);
+            Files.copy(node.dataDirectory().resolve("walnut-n1.yaml"), configOf(node), REPLACE_EXISTING);
+            cluster.start("n1", Map.of("WALNUT_NODE_BIND_HOST", node.host(), "WALNUT_HTTP_PORT", "" + node.httpPort()));
+            try (Walnut restored = LogContent.connect(cluster)) {
+                restored.append("fatal", record("later"));
+                backup(cluster, "create");
+                backup(cluster, "restore-log", "fatal", "--as", "copy", "--to-index", Long.toString(point));
+                assertThat(LogContent.of(restored, "copy")).containsExactly("acknowledged");
+            }
+        }
+    }
+
+    @Test
     void aTakeoverSkipsAnEntryOnlyByForceAndOnlyIfNoLeaderIsKnownToHaveAppliedIt() throws Exception {
         var settings = LocalCluster.Settings.ofNodes(2).with("raft.election-timeout", "2s");
         try (LocalCluster cluster = LocalCluster.create(directory.resolve("cluster"), settings);
@@ -110,8 +147,7 @@ class FailingEntryTest {
             NodeLayout standby = cluster.node("n2");
             var members = new ClusterMembers(walnut);
             members.drain("n2");
-            members.addStandby(ClusterMembers.Node.parse(
-                    "n2=" + standby.host() + ":" + standby.peerPort() + ":" + standby.clientPort()));
+            members.addStandby(ClusterMembers.Node.parse(peer(standby)));
             walnut.createLog("fatal");
             walnut.createLog("orders");
             walnut.append("orders", record("first"));
@@ -177,6 +213,10 @@ class FailingEntryTest {
                                 "WALNUT_RAFT_SKIP_ENTRY",
                                 skipEntry))
                 .await(LocalCluster.START_TIMEOUT);
+    }
+
+    private static String peer(NodeLayout node) {
+        return node.id() + "=" + node.host() + ":" + node.peerPort() + ":" + node.clientPort();
     }
 
     private static Path configOf(NodeLayout node) {

@@ -154,6 +154,26 @@ class SkippedEntriesTest {
     }
 
     @Test
+    void aMemberThatCatchesUpNeedsNoKeyThoughTheRangeArrivesInSeveralRequests() throws IOException {
+        plantBugIn("n1", "n2", "n3");
+        cluster.stop(third);
+        cluster.stop(follower); // so that the leader writes all commands before it reaches the first
+        GroupWrites writes = cluster.node(leader).writes();
+        var _ = writes.stage(List.of(UTF_8.encode(BAD)), null);
+        for (int i = 0; i < 12; i++) {
+            var _ = writes.stage(List.of(UTF_8.encode("x".repeat(900_000))), null);
+        }
+        writes.sync();
+        start(follower, true, NO_KEY);
+        restart(key(failedEntry(leader)), leader, follower);
+        cluster.submit("after");
+
+        start(third, true, NO_KEY);
+
+        assertAllHave("first", "second", "after");
+    }
+
+    @Test
     void aMemberThatHasAppliedASkippedCommandStopsUntilItHasAnEmptyDisk() throws IOException {
         plantBugIn("n1", "n2", "n3");
         cluster.stop(third);

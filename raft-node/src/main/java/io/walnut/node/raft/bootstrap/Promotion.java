@@ -82,8 +82,12 @@ public final class Promotion {
     }
 
     private static void appendMembers(Path group, RaftOptions to) throws IOException {
+        SnapshotStore snapshots = OfflineRepair.openSnapshots(group);
         try (Wal wal = Wal.open(group.resolve("wal"), to.wal())) {
-            appendMembers(wal, to, "");
+            SkippedEntries skipped = LatestConfiguration.in(snapshots, wal, wal.endLsn() - 1)
+                    .map(SkippedEntries::in)
+                    .orElse(SkippedEntries.NONE);
+            appendMembers(wal, to, "", skipped);
         }
     }
 
@@ -91,8 +95,11 @@ public final class Promotion {
      * Durably ends the log with an entry that names the members of the new cluster.
      *
      * @param history its history id, or empty to let its first leader choose one
+     * @param skipped the entries of this log that still have their skipped commands, which the new cluster's backups must not replay
      */
-    static void appendMembers(Wal wal, RaftOptions to, String history) throws IOException {
+    static void appendMembers(Wal wal, RaftOptions to, String history, SkippedEntries skipped) throws IOException {
+        String attributes =
+                (history.isEmpty() ? "" : HistoryId.attributes(history, wal.endLsn()) + ";") + skipped.attribute();
         RaftConfigurationProto.Builder members = RaftConfigurationProto.newBuilder();
         RaftGroup.valueOf(
                         RaftGroupId.valueOf(to.groupId()),
@@ -100,8 +107,7 @@ public final class Promotion {
                                 .map(peer -> RaftPeer.newBuilder()
                                         .setId(peer.id())
                                         .setAddress(peer.host() + ":" + peer.port())
-                                        .setAdminAddress(
-                                                history.isEmpty() ? "" : HistoryId.attributes(history, wal.endLsn()))
+                                        .setAdminAddress(attributes)
                                         .build())
                                 .toList())
                 .getPeers()
@@ -123,12 +129,7 @@ public final class Promotion {
             List<String> _ = OfflineRepair.repairIndex(state); // lost files stay, and the node reports them
             long last = wal.endLsn() - 1;
             long first = latest.map(SnapshotImage::index).orElse(-1L) + 1;
-            SkippedEntries skipped = SkippedEntries.NONE;
-            for (long lsn = first; lsn < last; lsn++) {
-                if (EntryTag.isConfiguration(wal.tag(lsn))) {
-                    skipped = SkippedEntries.in(wal.read(lsn).payload());
-                }
-            }
+            SkippedEntries skipped = SkippedEntries.in(wal.read(last).payload());
             for (long lsn = first; lsn < last; lsn++) {
                 Optional<ByteBuffer> command =
                         EntryBytes.command(skipped.forReplay(wal.read(lsn)).payload());

@@ -1,6 +1,7 @@
 package io.walnut.node.raft.bootstrap;
 
 import io.walnut.node.raft.RaftOptions;
+import io.walnut.node.raft.members.SkippedEntries;
 import io.walnut.node.raft.repair.OfflineRepair;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
@@ -47,6 +48,9 @@ public final class RestoredMember implements AutoCloseable {
     private final LogsState replicated;
     private String history = "";
 
+    /** Those in the loaded snapshot. Later ones are {@linkplain #add added} without their commands. */
+    private SkippedEntries skipped = SkippedEntries.NONE;
+
     public RestoredMember(RaftOptions member) throws IOException {
         this.member = member;
         this.group = member.groupDirectory();
@@ -58,6 +62,7 @@ public final class RestoredMember implements AutoCloseable {
     public void load(Path snapshot) throws IOException {
         SnapshotImage image = SnapshotImage.load(snapshot.resolve(SnapshotImage.FILE_NAME), replicated);
         image.requireCoveredIn(snapshot);
+        skipped = SkippedEntries.in(image.configuration());
         wal.adoptVerified(image.segments().stream().map(snapshot::resolve).toList(), image.index() + 1);
     }
 
@@ -116,7 +121,7 @@ public final class RestoredMember implements AutoCloseable {
     /** Aborts the open transactions, forgets all transactional ids, and adds the new members, a snapshot and the term. Durable on return. */
     public void finish() throws IOException {
         forgetTransactionalIds();
-        Promotion.appendMembers(wal, member, history);
+        Promotion.appendMembers(wal, member, history, skipped);
         long term = EntryTag.term(wal.tag(index()));
         SnapshotStore snapshots = new SnapshotStore(group);
         snapshots.open();

@@ -93,12 +93,7 @@ final class StandbyLog implements AutoCloseable {
     }
 
     private Optional<LogEntryProto> configuration() throws IOException {
-        for (long index = lastIndex(); index > snapshotIndex(); index--) {
-            if (EntryTag.isConfiguration(wal.tag(index))) {
-                return Optional.of(EntryBytes.decode(wal.read(index).payload()));
-            }
-        }
-        return snapshots.configuration();
+        return LatestConfiguration.in(snapshots, wal, lastIndex());
     }
 
     /**

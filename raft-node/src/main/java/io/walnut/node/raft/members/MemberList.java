@@ -93,7 +93,7 @@ record MemberList(
                                 "since=" + since,
                                 "solitary=" + solitary,
                                 "upgrade=" + upgrade.encode(),
-                                "skipped=" + skipped.encode(),
+                                skipped.attribute(),
                                 "state=" + member.state().text(),
                                 "replaces=" + member.replaces(),
                                 "ordered=" + member.pinned()))

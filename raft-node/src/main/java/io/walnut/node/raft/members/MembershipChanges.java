@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongFunction;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -168,11 +169,11 @@ public final class MembershipChanges {
         append(now.withUpgrade(next));
     }
 
-    /** Stores that the group skips a range of entries. */
-    public void skip(SkippedEntries.Range range) throws SubmitException, InterruptedException {
+    /** Stores that the group skips all commands from an entry up to the end of the log. */
+    public void skip(long first) throws SubmitException, InterruptedException {
         MemberList now = committed();
-        if (now.skipped().find(range.first()).isEmpty()) {
-            append(now.skipping(range));
+        if (now.skipped().find(first).isEmpty()) {
+            append(now, index -> now.skipping(new SkippedEntries.Range(first, index - 1)));
         }
     }
 
@@ -240,10 +241,18 @@ public final class MembershipChanges {
     }
 
     private void append(MemberList next) throws SubmitException, InterruptedException {
+        append(next, _ -> next);
+    }
+
+    /** @param content gets the index of the new entry, and must keep the members of {@code next} */
+    private void append(MemberList next, LongFunction<MemberList> content)
+            throws SubmitException, InterruptedException {
         long term = view.division().getInfo().getCurrentTerm();
         boolean sameMembers = next.members().equals(view.own().members());
         if (!MemberSeam.change(
-                view.division(), next.index(), index -> next.at(index).peers())) {
+                view.division(),
+                next.index(),
+                index -> content.apply(index).at(index).peers())) {
             throw notLeader();
         }
         if (!sameMembers) {

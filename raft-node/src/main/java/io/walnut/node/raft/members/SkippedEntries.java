@@ -15,8 +15,8 @@ import org.apache.ratis.server.raftlog.LogProtoUtils;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 
 /**
- * The entries whose commands the group has decided not to apply. This is stored in the configuration entry, because a member knows the
- * latest configuration in its log before it applies the entries in front of it. See ADR 54.
+ * The entries whose commands the group has decided not to apply. This is stored in the configuration entry, because a member can know that
+ * entry before it applies the entries in front of it. See ADR 54.
  */
 public record SkippedEntries(List<Range> ranges) {
     public static final SkippedEntries NONE = new SkippedEntries(List.of());
@@ -24,7 +24,7 @@ public record SkippedEntries(List<Range> ranges) {
     /** Changes nothing, in any version of the state. */
     private static final Command NO_CHANGE = new Command.Upgrade(1);
 
-    /** The entries from {@code first} to {@code last}, inclusive. */
+    /** The entries from {@code first} to {@code last}, inclusive. The configuration that first lists a range directly follows it. */
     public record Range(long first, long last) {
         @Override
         public String toString() {
@@ -75,8 +75,19 @@ public record SkippedEntries(List<Range> ranges) {
                 Stream.concat(ranges.stream(), Stream.of(added)).toList());
     }
 
-    String encode() {
-        return ranges.stream().map(Range::toString).collect(Collectors.joining(","));
+    /** Returns the highest commit index for a follower whose log ends at {@code lastIndex}. It must know of a skip before it reaches it. */
+    long commitLimit(long lastIndex) {
+        for (Range range : ranges) {
+            if (range.first <= lastIndex && lastIndex <= range.last) {
+                return range.first - 1;
+            }
+        }
+        return lastIndex;
+    }
+
+    /** Returns the attribute of each peer in a configuration entry. See {@link MemberList}. */
+    public String attribute() {
+        return "skipped=" + ranges.stream().map(Range::toString).collect(Collectors.joining(","));
     }
 
     static SkippedEntries decode(String text) {

@@ -78,6 +78,11 @@ final class VoteGuard implements PeerCall.Interceptor, Roster {
                 lostEntries, this::membershipFacts, damage, allowed -> ElectionPause.set(view.division(), allowed));
     }
 
+    @Override
+    public long commitLimit(long lastIndex) {
+        return view.own().skipped().commitLimit(lastIndex);
+    }
+
     /** Checks the directory and opens the {@link LostEntryDetector}. */
     void open(LostEntryDetector.Log log) throws IOException {
         RaftServer.Division division = view.division();

@@ -231,7 +231,7 @@ public final class EntrySkipping implements SkipRule {
         if (overruled) {
             onFailure.accept(overruled(begun));
         } else if (division().getInfo().isLeaderReady()) {
-            changes.skip(begun);
+            changes.skip(begun.first());
         }
     }
 

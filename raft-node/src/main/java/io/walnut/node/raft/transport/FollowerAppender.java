@@ -99,10 +99,11 @@ final class FollowerAppender extends LogAppenderBase {
      */
     AppendEntriesRequestProto request(@Nullable TermIndex previous, int count, boolean full) {
         long last = (previous == null ? RaftLog.INVALID_LOG_INDEX : previous.getIndex()) + count;
+        long limit = transport.setup.roster().commitLimit(last);
         var request = AppendEntriesRequestProto.newBuilder()
                 .setServerRequest(header)
                 .setLeaderTerm(term)
-                .setLeaderCommit(Math.min(getRaftLog().getLastCommittedIndex(), last))
+                .setLeaderCommit(Math.min(getRaftLog().getLastCommittedIndex(), limit))
                 .setInitializing(getLeaderState().isFollowerBootstrapping(getFollower()));
         if (previous != null) {
             request.setPreviousLog(previous.toProto());

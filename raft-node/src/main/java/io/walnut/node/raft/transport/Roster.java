@@ -31,6 +31,11 @@ public interface Roster {
         return vote;
     }
 
+    /** Returns the highest commit index that a follower may learn while its log ends at {@code lastIndex}. Must not block. */
+    default long commitLimit(long lastIndex) {
+        return lastIndex;
+    }
+
     /** Called without a lock after entries that may have changed the configuration. */
     default void configurationChanged() throws IOException {}
 
