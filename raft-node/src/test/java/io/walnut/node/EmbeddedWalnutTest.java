@@ -74,6 +74,11 @@ class EmbeddedWalnutTest {
             assertThatThrownBy(() -> walnut.seal("a")).hasMessageContaining("writes no command Seal");
             assertThat(walnut.describe("a").sealed()).isFalse();
         }
+        try (Walnut walnut = EmbeddedWalnut.open(data, Map.of("raft.refuse-commands", "Append"), Walnut.builder())) {
+            assertThatThrownBy(() -> walnut.append("a", Record.of(new byte[1])))
+                    .hasMessageContaining("writes no command Append");
+            assertThat(walnut.describe("a").endOffset()).isZero();
+        }
     }
 
     @Test

@@ -33,6 +33,8 @@ import java.util.concurrent.CompletionException;
 
 /** Changes the named logs through this node's member of the Raft group, if the disks and the heaps have space for the change. */
 public final class GroupLeader implements LogLeader, AutoCloseable {
+    private static final String APPEND = Command.Append.class.getSimpleName();
+
     private final RaftMember group;
     private final LogReplica replica;
     private final String nodeId;
@@ -146,6 +148,9 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     @Override
     public CompletableFuture<AppendReceipt> append(AppendItem batch, long deadlineNanos, Runnable admitted) {
         try {
+            if (refusedCommands.contains(APPEND)) {
+                throw ServiceException.refused(refusal(APPEND));
+            }
             checkSpace(batch);
             heap.check(batch);
         } catch (ServiceException e) {
@@ -292,10 +297,21 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
         }
     }
 
+    private String refusal(String kind) {
+        return "node " + nodeId + " writes no command " + kind
+                + "; remove it from raft.refuse-commands when it can be applied again";
+    }
+
+    /** Says why this node writes no {@link Command.Upgrade}, if it does not. */
+    Optional<String> upgradeRefusal() {
+        return Optional.of(Command.Upgrade.class.getSimpleName())
+                .filter(refusedCommands::contains)
+                .map(this::refusal);
+    }
+
     private CompletableFuture<Result> write(Command command) {
         if (refusedCommands.contains(command.kind())) {
-            return CompletableFuture.failedFuture(ServiceException.refused("node " + nodeId + " writes no command "
-                    + command.kind() + "; remove it from raft.refuse-commands when it can be applied again"));
+            return CompletableFuture.failedFuture(ServiceException.refused(refusal(command.kind())));
         }
         return commands.submit(command).handle((result, failure) -> {
             if (failure != null) {

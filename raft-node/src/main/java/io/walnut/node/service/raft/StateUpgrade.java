@@ -7,6 +7,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import java.time.Duration;
 import java.util.HashSet;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
@@ -87,6 +88,10 @@ final class StateUpgrade {
         long deadlineNanos = environment.nanoTime() + TIMEOUT.toNanos();
         while (group.logs().version() < version) {
             leader.requireLeader();
+            Optional<String> refusal = leader.upgradeRefusal();
+            if (refusal.isPresent()) {
+                throw ServiceException.refused(context + refusal.get());
+            }
             SupportedVersions supported = SupportedVersions.of(group, nodeId);
             String problem = context
                     + supported.obstacle(version).orElse("no majority has confirmed the switch in time; try again");
@@ -112,7 +117,9 @@ final class StateUpgrade {
 
     /** Proposes this version if all members support it, and the newest possible one in a new cluster. Does not wait for the result. */
     synchronized void poll(int wanted) {
-        if (isSwitching() || group.logs().version() >= wanted) {
+        if (isSwitching()
+                || group.logs().version() >= wanted
+                || leader.upgradeRefusal().isPresent()) {
             return;
         }
         SupportedVersions supported = SupportedVersions.of(group, nodeId);

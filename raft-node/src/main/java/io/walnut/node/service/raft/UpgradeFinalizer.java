@@ -34,7 +34,7 @@ public final class UpgradeFinalizer {
      *
      * @param dueMs when the state will switch; empty if no switch is scheduled
      * @param notBeforeMs the end of a postponement, or 0
-     * @param obstacle the member that prevents the switch to the latest version
+     * @param obstacle what prevents the switch to the latest version
      */
     public record Progress(int inUse, int latest, OptionalLong dueMs, long notBeforeMs, Optional<String> obstacle) {}
 
@@ -77,7 +77,7 @@ public final class UpgradeFinalizer {
                         latest,
                         schedule.dueMs(delay),
                         schedule.notBeforeMs(),
-                        SupportedVersions.of(group, nodeId).obstacle(latest));
+                        SupportedVersions.of(group, nodeId).obstacle(latest).or(leader::upgradeRefusal));
     }
 
     /** Switches to the latest version, even if the switch was postponed. */
