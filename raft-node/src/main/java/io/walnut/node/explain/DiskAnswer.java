@@ -78,7 +78,7 @@ final class DiskAnswer {
         }
         reasons.add(
                 disk.oldestLog().isEmpty()
-                        ? "no log has records, or the log with the oldest one is hidden from you by your permissions or http.console"
+                        ? "no log has records, or the log with the oldest one is deleted, or is hidden from you by your permissions or http.console"
                         : "log '" + disk.oldestLog()
                                 + "' keeps the oldest segment that is needed, and the cleaner shrinks a segment once a third of it is dead or padding; to free more space, trim logs or limit them with 'walnut log alter'");
     }

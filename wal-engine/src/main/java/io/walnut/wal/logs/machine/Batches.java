@@ -129,8 +129,8 @@ public final class Batches {
         return state.needed.lowest();
     }
 
-    /** Returns the name of the log that needs {@link #neededLsn}, if any log has records. */
+    /** Returns the name of the log that needs {@link #neededLsn}, unless there is none or it is deleted. */
     public Optional<String> oldestLog() {
-        return state.needed.oldest().map(LogState::name);
+        return state.needed.oldest().filter(log -> !log.deleted).map(LogState::name);
     }
 }

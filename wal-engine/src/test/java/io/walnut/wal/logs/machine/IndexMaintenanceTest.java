@@ -17,6 +17,7 @@ import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.image.ImageCapture;
@@ -197,6 +198,10 @@ class IndexMaintenanceTest {
         assertThat(maintenance.bytesOnDisk()).isEqualTo(2 * IndexFile.BLOCK_BYTES);
         assertThat(state.batches().oldestLog()).contains("quiet");
         assertSame(state, heap);
+
+        apply(new Command.Upgrade(StateVersion.SOFT_DELETES));
+        apply(new Command.SoftDelete(0, new LogSeries("quiet", Command.ANY_LOG, 0), Command.ANY_OFFSET));
+        assertThat(state.batches().oldestLog()).as("a deleted log is not named").isEmpty();
     }
 
     @Test
