@@ -109,10 +109,12 @@ final class WholeRestore {
         Map<Setting, Long> changes = changes(choices, begun.getArchives());
         Set<String> deadLetterLogs = new TreeSet<>();
         for (RecordCopy.Progress log : logs) {
-            cluster.importState(target, log.targetId, new LogExport(state).stateOf(log.source.id(), changes, old -> {
-                        deadLetterLogs.add(deadLetterLog(old));
-                        return deadLetterLog(old);
-                    }));
+            boolean renames = !target.getName().equals(oldName);
+            cluster.importState(
+                    target, log.targetId, new LogExport(state).stateOf(log.source.id(), renames, changes, old -> {
+                                deadLetterLogs.add(deadLetterLog(old));
+                                return deadLetterLog(old);
+                            }));
         }
         deadLetterLogs.forEach(this::createIfAbsent);
         var _ = cluster.call(

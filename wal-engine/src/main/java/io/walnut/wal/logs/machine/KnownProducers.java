@@ -70,7 +70,6 @@ public final class KnownProducers {
     private boolean hasEndedAtReturn(Command.AppendItem item) {
         LogState log = state.byId.stored(item.logId());
         return log != null
-                && log.returnOffset() > 0
                 && !item.transactional()
                 && log.readProducers(producers -> {
                     ProducerState known = producers.get(item.producerId());

@@ -16,21 +16,31 @@ import java.util.function.UnaryOperator;
 
 /** Reads what a restore needs beside the records. For a state that was loaded from a backup, and that no command changes meanwhile. */
 public record LogExport(LogStateMachine state) {
+    /** For a copy that gets the name of its source. */
+    public byte[] stateOf(long logId, Map<Setting, Long> changes, UnaryOperator<String> deadLetterLog) {
+        return stateOf(logId, false, changes, deadLetterLog);
+    }
+
     /**
      * Returns the state of a log for {@link Command.ImportState}.
      *
+     * @param renames whether the copy gets another name
      * @param changes replace its settings
      * @param deadLetterLog maps the names of the logs to which its queues send dead letters
      */
-    public byte[] stateOf(long logId, Map<Setting, Long> changes, UnaryOperator<String> deadLetterLog) {
+    public byte[] stateOf(
+            long logId, boolean renames, Map<Setting, Long> changes, UnaryOperator<String> deadLetterLog) {
         LogState source = Objects.requireNonNull(state.byId.get(logId));
         var copy = new LogState(source.id, LogsByName.bytes(source.name()), 0);
         copy.restore(source.startOffset(), source.endOffset(), 0);
         copy.adopt(source, state.rewinds()::visible);
         copy.setKeyScopes(source.keyScopes().isEmpty() ? List.of(source.id) : source.keyScopes());
-        if (!source.originalName().isEmpty()) { // the copy may get that name; see ReturnedLogs
-            copy.restartProducers(producer -> producer.nextSequence == 0, _ -> true);
-        }
+        // The copy may get a former name, now or later, and does not know that it had one. See ReturnedLogs.
+        boolean wasRenamed = !source.originalName().isEmpty();
+        copy.restartProducers(
+                producer -> (renames || producer.nextSequence == 0)
+                        && (wasRenamed || state.returned.precedesSwitch(producer)),
+                producer -> !state.transactions.knows(producer.id));
         copy.configure(changes);
         copy.queues().values().forEach(queue -> queue.configure(mapped(queue.settings(), deadLetterLog)));
         TopicState topic = source.topic().withSettings(changes);

@@ -3,6 +3,7 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.ProducerState;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -65,7 +66,12 @@ final class ReturnedLogs {
     private void rename(LogState log, boolean wasRenamed) {
         log.restartProducers(
                 producer -> log.openTransaction(producer.id) == null,
-                producer -> wasRenamed && !state.transactions.knows(producer.id));
+                producer -> (wasRenamed || precedesSwitch(producer)) && !state.transactions.knows(producer.id));
+    }
+
+    /** Version 5 did not store renames, so a producer that last appended then may have done so under another name. */
+    boolean precedesSwitch(ProducerState producer) {
+        return producer.nextSequence > 0 && producer.lastAppendMs() <= switchMs;
     }
 
     /** Called when a log is deleted for good. */

@@ -90,6 +90,8 @@ class ReturnedLogsTest {
               5       | first as-b restart                | 0        | 1       | ambiguous
               5       | first as-b restart switch         | 0        | 1       | ambiguous
               5       | first as-b switch restart         | 0        | 1       | ambiguous
+              5       | first as-b switch as-a            | 0        | 1       | ambiguous
+              5       | switch first as-b                 | 0        | 1       | stored
               5       | first restart next                | 1        | 1       | retry
               5       | first switch next restart         | 1        | 1       | retry
               4       | first restart switch restart      | 0        | 1       | retry
