@@ -2,6 +2,7 @@ package io.walnut.node.keys;
 
 import com.google.common.base.Throwables;
 import io.walnut.node.read.AcceptedLossException;
+import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.node.task.Environment;
@@ -81,7 +82,7 @@ public final class HiddenValues {
                     }
                 }
                 eachOlderValue(logId, search, byNewestOffset(search), (record, _) -> hiding.add(record.offset));
-            } catch (TimeoutException | PageReader.UnreadableException e) {
+            } catch (TimeoutException | PageReader.UnreadableException | LogDeletedException e) {
                 search.sorted.forEach(each -> hiding.add(each.record.offset));
             }
         }

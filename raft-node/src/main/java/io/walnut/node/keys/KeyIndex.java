@@ -1,6 +1,7 @@
 package io.walnut.node.keys;
 
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.node.task.Environment;
@@ -289,11 +290,14 @@ public final class KeyIndex implements AutoCloseable {
         return offsets;
     }
 
-    /** Returns the keys from an offset up to the stable offset, or null if they are too many. */
+    /** Returns the keys from an offset up to the stable offset. Null if they are too many, or the log has just been deleted. */
     private @Nullable HeapKeys completeTail(LiveRecords live, long from, boolean history, long deadlineNanos)
             throws IOException {
         long logId = live.log().id();
-        long end = pages.state().transactions().stableOffset(logId).orElse(0);
+        long end = pages.state().transactions().stableOffset(logId).orElse(-1);
+        if (end < 0) {
+            return null;
+        }
         HeapKeys tail = takeTail(logId, from, history);
         if (tail.size() == HeapKeys.maxKeys() && live.count(from, end) < HeapKeys.maxKeys()) {
             // The tail is full of removed records, so rebuild it. The live records may be too few for the indexer to
@@ -305,6 +309,8 @@ public final class KeyIndex implements AutoCloseable {
                 tail.extend(new RecordScan(pages, logId), end, () -> environment.nanoTime() - deadlineNanos > 0);
             }
             return tail.toOffset >= end ? tail : null;
+        } catch (LogDeletedException e) {
+            return null;
         } finally {
             putTail(logId, tail);
         }
@@ -346,13 +352,13 @@ public final class KeyIndex implements AutoCloseable {
     public boolean mayHaveUnstableRecord(long logId, ByteBuffer key, long deadlineNanos) throws IOException {
         long end = pages.state().logs().describe(logId).map(LogInfo::endOffset).orElse(0L);
         long stable = pages.state().transactions().stableOffset(logId).orElse(end);
-        return new RecordScan(pages, logId)
-                        .visit(
-                                stable,
-                                end,
-                                (_, record, _) ->
-                                        !key.equals(record.key()) && environment.nanoTime() - deadlineNanos < 0)
-                < end;
+        RecordScan.Visitor hasOtherKey =
+                (_, record, _) -> !key.equals(record.key()) && environment.nanoTime() - deadlineNanos < 0;
+        try {
+            return new RecordScan(pages, logId).visit(stable, end, hasOtherKey) < end;
+        } catch (LogDeletedException e) {
+            return true;
+        }
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.walnut.node.keys;
 
+import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.node.task.Environment;
@@ -121,6 +122,8 @@ final class KeyIndexer implements LogStateMachine.Listener {
                 failures.remove(logId);
             } catch (KeyFile.DamagedException e) {
                 report(e);
+            } catch (LogDeletedException e) {
+                changed.add(logId);
             } catch (IOException | UncheckedIOException e) {
                 if (Thread.currentThread().isInterrupted()) {
                     return false;

@@ -38,7 +38,11 @@ public final class RecordScan {
         return skippedRecords;
     }
 
-    /** Visits the records that are left between two offsets, and returns the offset at which it stopped. */
+    /**
+     * Visits the records that are left between two offsets, and returns the offset at which it stopped.
+     *
+     * @throws LogDeletedException if the log is gone before the scan has reached its end
+     */
     public long visit(long from, long to, Visitor visitor) throws IOException {
         BatchView record = new BatchView();
         long next = from;
@@ -48,12 +52,9 @@ public final class RecordScan {
             }
             RecordPage page = read(new PageReader.Query(next, to, Long.MAX_VALUE, PAGE_BYTES, null))
                     .orElse(null);
-            if (page == null) { // trimmed or deleted
-                next = pages.state()
-                        .logs()
-                        .describe(logId)
-                        .map(LogInfo::startOffset)
-                        .orElse(to);
+            if (page == null) { // trimmed, deleted, or deleted and back already
+                LogInfo log = pages.state().logs().describe(logId).orElseThrow(LogDeletedException::new);
+                next = Math.max(next, log.startOffset());
                 continue;
             }
             for (RecordPage.Run run : page.runs()) {

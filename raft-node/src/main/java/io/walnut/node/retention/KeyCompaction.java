@@ -1,6 +1,7 @@
 package io.walnut.node.retention;
 
 import io.walnut.node.keys.HiddenValues;
+import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.wal.logs.LogPolicy;
@@ -192,7 +193,9 @@ final class KeyCompaction {
             remove(end, (offset, _) -> superseded.contains(offset));
             return true;
         } catch (IOException e) {
-            if (sorted || Thread.currentThread().isInterrupted()) {
+            if (sorted
+                    || e instanceof LogDeletedException
+                    || Thread.currentThread().isInterrupted()) {
                 throw e;
             }
             LOG.warn(

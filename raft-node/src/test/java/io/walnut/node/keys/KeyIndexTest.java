@@ -10,10 +10,12 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.command.KeyHash;
+import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.LogStateMachine;
@@ -55,8 +57,10 @@ class KeyIndexTest {
     private final Set<Long> lost = ConcurrentHashMap.newKeySet();
     private final AtomicLong reads = new AtomicLong();
     private volatile LogStateMachine logs = new LogStateMachine();
+    private volatile Runnable duringRead = () -> {};
     private final PageReader pages = new PageReader(() -> logs, lsn -> {
         reads.incrementAndGet();
+        duringRead.run();
         if (lost.contains(lsn)) {
             throw new AcceptedLossException(lsn);
         }
@@ -149,6 +153,41 @@ class KeyIndexTest {
                     .as("key %d", number)
                     .isEqualTo(Optional.ofNullable(newest.get(number)));
         }
+    }
+
+    @Test
+    void aLogThatWasDeletedDuringALookupHasAllItsKeysWhenItIsBack() throws Exception {
+        deleteBetweenTwoPages();
+
+        try (KeyIndex index = new KeyIndex(pages, directory, CompletableFuture::new, Environment.system())) {
+            assertThat(index.newest(1, ByteBuffer.wrap(key(8)), deadline())).isEmpty();
+            apply(new Command.Undelete(1, "a", false, false));
+            check(index, IntStream.rangeClosed(1, 8));
+        }
+    }
+
+    @Test
+    void aLogThatIsDeletedWhileItIsIndexedGetsNoFileThatLacksKeys() throws Exception {
+        deleteBetweenTwoPages();
+
+        writeFiles();
+
+        assertThat(logs.logs().describe(1)).isEmpty();
+        assertThat(files()).isEmpty();
+    }
+
+    private void deleteBetweenTwoPages() {
+        apply(new Command.Upgrade(StateVersion.SOFT_DELETES));
+        for (int number = 1; number <= 8; number++) {
+            newest.put(number, end());
+            BatchWriter batch = new BatchWriter();
+            batch.put(key(number), new byte[400_000]);
+            apply(new Command.Append(nowMs++, List.of(item(0, batch))));
+        }
+        duringRead = () -> {
+            duringRead = () -> {};
+            apply(new Command.SoftDelete(nowMs++, new LogSeries("a", 1, 0), Command.ANY_OFFSET));
+        };
     }
 
     @Test

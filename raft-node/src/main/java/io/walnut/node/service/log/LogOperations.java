@@ -1,6 +1,7 @@
 package io.walnut.node.service.log;
 
 import io.walnut.node.batch.BatchCompression;
+import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.security.Scope;
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
@@ -316,7 +317,7 @@ public final class LogOperations {
                         + " --compact-by-key");
             }
             wait.forCompaction(call, compaction.apply(log.id()).exceptionally(failure -> {
-                throw new CompletionException(compactionFailure(failure));
+                throw new CompletionException(compactionFailure(name, failure));
             }));
             if (replica.find(log.id()).isEmpty()) { // that ends a compaction, and another log may have the name now
                 throw ServiceException.deleted(name);
@@ -325,8 +326,10 @@ public final class LogOperations {
         });
     }
 
-    private static Throwable compactionFailure(Throwable failure) {
+    private static Throwable compactionFailure(String name, Throwable failure) {
         return switch (failure.getCause()) {
+            case UncheckedIOException e
+            when e.getCause() instanceof LogDeletedException -> ServiceException.deleted(name);
             case UncheckedIOException e -> ServiceException.of(Code.NODE_FAILED, "this node " + e.getMessage());
             case ConcurrentModificationException e -> ServiceException.unavailable(String.valueOf(e.getMessage()));
             case TimeoutException _ -> ServiceException.of(Code.OUTCOME_UNKNOWN, "no majority answered in time");

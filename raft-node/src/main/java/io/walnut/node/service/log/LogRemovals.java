@@ -2,6 +2,7 @@ package io.walnut.node.service.log;
 
 import com.google.common.base.Throwables;
 import io.walnut.node.read.ArchiveUnavailableException;
+import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
@@ -98,6 +99,8 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
         } catch (TimeoutException e) {
             throw ServiceException.unavailable("the keys of '" + name
                     + "' are still being looked up in the other partitions: " + e.getMessage() + "; try again");
+        } catch (LogDeletedException e) {
+            throw ServiceException.unavailable("a partition of '" + name + "' was deleted meanwhile; try again");
         } catch (IOException | UncheckedIOException e) {
             if (Throwables.getCausalChain(e).stream()
                             .filter(ArchiveUnavailableException.class::isInstance)
