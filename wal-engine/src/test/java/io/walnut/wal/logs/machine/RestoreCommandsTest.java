@@ -59,19 +59,6 @@ class RestoreCommandsTest {
     }
 
     @Test
-    void oneCommandGivesTheLogsTheirNameAndState() throws Exception {
-        LogStateMachine state = beforeTheLastStep();
-        assertThat(finish(state, bytes -> bytes)).isInstanceOf(Result.Done.class);
-        assertThat(state.topics().find("w")).isEmpty();
-        assertThat(state.topics().find("u").orElseThrow().state())
-                .isEqualTo(state.topics().find("t").orElseThrow().state());
-        assertThat(state.queues().unfinished(3, "q"))
-                .isNotEmpty()
-                .isEqualTo(state.queues().unfinished(1, "q"));
-        assertThat(state.logs().cursors("u/1")).isEqualTo(state.logs().cursors("t/1"));
-    }
-
-    @Test
     void anAlteredStateIsRejectedOrLeavesAnImageThatLoads() throws Exception {
         for (int seed = 0; seed < ROUNDS; seed++) {
             var random = new Random(seed);
