@@ -37,6 +37,8 @@ import io.walnut.node.raft.vote.RaftMeta;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.TakeoverMark;
 import io.walnut.node.task.PeriodicTask;
+import io.walnut.node.raft.repair.DamagedStart;
+import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -102,13 +104,20 @@ final class GroupStart {
     /** See {@link RaftGroupNode#start(RaftOptions, Consumer)} for the contract. */
     static RaftGroupNode start(RaftOptions options, ReplicatedState state, Consumer<Throwable> onFailure)
             throws IOException {
+        return start(options, state, Wal::open, onFailure);
+    }
+
+    /** Lets a test put the WAL on a simulated disk. */
+    static RaftGroupNode start(
+            RaftOptions options, ReplicatedState state, DamagedStart.Opener opener, Consumer<Throwable> onFailure)
+            throws IOException {
         RaftLogSeam.check();
         GroupDirectories.check(options);
         RaftMeta.prepare(options.groupDirectory(), options.groupId(), options.nodeId());
-        return new GroupStart(options, state, onFailure).run();
+        return new GroupStart(options, state, opener, onFailure).run();
     }
 
-    private GroupStart(RaftOptions options, ReplicatedState state, Consumer<Throwable> onFailure) throws IOException {
+    private GroupStart(RaftOptions options, ReplicatedState state, DamagedStart.Opener opener, Consumer<Throwable> onFailure) throws IOException {
         String nodeId = options.nodeId();
         Path directory = options.groupDirectory();
         this.options = options;
@@ -120,7 +129,7 @@ final class GroupStart {
 
         SyncTimes syncs = new SyncTimes(options.walObserver(), System::nanoTime);
         this.storage = new GroupStorage(
-                state, directory, options.wal().withObserver(syncs), applied, this::checkAcknowledgedEntries);
+                state, directory, options.wal().withObserver(syncs), opener, applied, this::checkAcknowledgedEntries);
 
         this.lostEntries = new LostEntryDetector(directory);
         this.members = new Membership(

@@ -56,6 +56,7 @@ public final class GroupStorage implements StateStorage {
     private final SharedEntries sharedEntries =
             new SharedEntries(Runtime.getRuntime().maxMemory() / 48);
     private final WalOptions walOptions;
+    private final DamagedStart.Opener opener;
     private final AppliedSignal applied;
     private final CheckedConsumer<RaftServer.Division, IOException> onLogInstalled;
 
@@ -81,6 +82,17 @@ public final class GroupStorage implements StateStorage {
             WalOptions walOptions,
             AppliedSignal applied,
             CheckedConsumer<RaftServer.Division, IOException> onLogInstalled) {
+        this(state, directory, walOptions, Wal::open, applied, onLogInstalled);
+    }
+
+    GroupStorage(
+            ReplicatedState state,
+            Path directory,
+            WalOptions walOptions,
+            DamagedStart.Opener opener,
+            AppliedSignal applied,
+            CheckedConsumer<RaftServer.Division, IOException> onLogInstalled) {
+        this.opener = opener;
         this.state = state;
         this.directory = directory;
         this.walOptions = walOptions;
@@ -102,7 +114,7 @@ public final class GroupStorage implements StateStorage {
         RaftServer.Division division = server.getDivision(groupId);
         Path group = storage.getStorageDir().getRoot().toPath();
         snapshots.open();
-        Wal opened = new DamagedStart(group, walOptions, snapshots)
+        Wal opened = new DamagedStart(group, walOptions, snapshots, opener)
                 .open(damage, server.getId(), division.getRaftConf().getCurrentPeers());
         wal = opened;
         try {

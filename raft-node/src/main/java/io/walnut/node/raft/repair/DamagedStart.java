@@ -49,7 +49,7 @@ public final class DamagedStart {
     private boolean rebuilt;
 
     /** Lets the simulation put the WAL on a storage that fails. */
-    interface Opener {
+    public interface Opener {
         Wal open(Path directory, WalOptions options) throws IOException;
     }
 
@@ -57,7 +57,7 @@ public final class DamagedStart {
         this(group, options, snapshots, Wal::open);
     }
 
-    DamagedStart(Path group, WalOptions options, SnapshotStore snapshots, Opener opener) {
+    public DamagedStart(Path group, WalOptions options, SnapshotStore snapshots, Opener opener) {
         this.opener = opener;
         this.group = group;
         this.directory = group.resolve("wal");
