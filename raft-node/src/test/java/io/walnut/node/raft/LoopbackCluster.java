@@ -22,6 +22,8 @@ import java.util.UUID;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import io.walnut.node.raft.repair.DamagedStart;
+import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.apache.ratis.server.impl.ElectionPause;
 
@@ -85,6 +87,13 @@ public final class LoopbackCluster implements AutoCloseable {
         states.put(id, state);
         running.put(id, node);
         return node;
+    }
+
+    /** Starts a member that belongs to no such cluster, for tests in other packages. */
+    public static RaftGroupNode startMember(
+            RaftOptions options, RecordingState state, DamagedStart.Opener opener, Consumer<Throwable> onFailure)
+            throws IOException {
+        return GroupStart.start(options, state, opener, onFailure);
     }
 
     public void stop(String id) throws IOException {

@@ -12,7 +12,7 @@ import java.util.List;
 
 /** Remembers every command with its LSN; the result is its ordinal. Commands are text. */
 public final class RecordingState implements ReplicatedState {
-    record Command(long lsn, String text) {}
+    public record Command(long lsn, String text) {}
 
     private final List<Command> commands = new ArrayList<>();
     private final String failsAt;

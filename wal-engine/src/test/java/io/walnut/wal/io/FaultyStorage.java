@@ -187,6 +187,11 @@ public final class FaultyStorage implements Storage {
         return files;
     }
 
+    /** The files of {@link #durable}, without the cost of copying them. The arrays never change, and the caller must not change them. */
+    public synchronized List<byte[]> durableUncopied() {
+        return durableEntries.values().stream().map(inode -> inode.durable).toList();
+    }
+
     /** What a disk may hold if the power fails now. */
     public synchronized CrashImages crashImages() {
         return new CrashImages(new LinkedHashMap<>(durableEntries), List.copyOf(pendingEntries));

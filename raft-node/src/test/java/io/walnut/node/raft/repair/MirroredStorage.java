@@ -21,14 +21,14 @@ import java.util.function.BooleanSupplier;
  * A WAL directory whose changes go through a {@link FaultyStorage}, which decides what a power cut leaves. The files are also real, because
  * snapshots and dropped segments are hard links to them.
  */
-final class MirroredStorage extends ForwardingStorage {
+public final class MirroredStorage extends ForwardingStorage {
     private final Path directory;
     private final FaultyStorage model;
     private final BooleanSupplier powerFails;
     private boolean crashed;
 
     /** @param powerFails asked before each change */
-    MirroredStorage(Path directory, BooleanSupplier powerFails) throws IOException {
+    public MirroredStorage(Path directory, BooleanSupplier powerFails) throws IOException {
         super(FileChannelStorage.at(directory, false));
         this.directory = directory;
         this.powerFails = powerFails;
@@ -39,12 +39,16 @@ final class MirroredStorage extends ForwardingStorage {
         this.model = FaultyStorage.of(files);
     }
 
+    public FaultyStorage model() {
+        return model;
+    }
+
     boolean hasCrashed() {
         return crashed;
     }
 
     /** Refuses all further changes, and returns after undoing or tearing some of those that were not synced. */
-    void cutPower(Runnable closeWal, Random random) throws IOException {
+    public void cutPower(Runnable closeWal, Random random) throws IOException {
         crash();
         closeWal.run();
         Map<String, byte[]> before = model.contents();
