@@ -29,7 +29,9 @@ class RaftBugsTest {
     static List<Path> bugs() throws IOException {
         String prefix = System.getProperty("walnut.bug", "");
         try (Stream<Path> files = Files.list(BUGS)) {
-            return files.filter(file -> file.getFileName().toString().startsWith(prefix)).sorted().toList();
+            return files.filter(file -> file.getFileName().toString().startsWith(prefix))
+                    .sorted()
+                    .toList();
         }
     }
 
@@ -58,13 +60,24 @@ class RaftBugsTest {
                 .orElseThrow()
                 .substring(BREAKS.length());
         long startNanos = System.nanoTime();
-        List<String> results = search(bug, directory).lines().filter(line -> line.matches(".*Seed \\d+ .*")).toList();
-        System.out.printf("%s: %d s%n%s%n", bug.getFileName(), Duration.ofNanos(System.nanoTime() - startNanos).toSeconds(), String.join("\n", results));
+        List<String> results = search(bug, directory)
+                .lines()
+                .filter(line -> line.matches(".*Seed \\d+ .*"))
+                .toList();
+        System.out.printf(
+                "%s: %d s%n%s%n",
+                bug.getFileName(),
+                Duration.ofNanos(System.nanoTime() - startNanos).toSeconds(),
+                String.join("\n", results));
         assertThat(results).anyMatch(line -> line.contains("breaks the rule " + rule + ":"));
     }
 
     private static String search(Path bug, Path directory) throws Exception {
-        Path agent = Path.of(org.jboss.byteman.agent.Main.class.getProtectionDomain().getCodeSource().getLocation().toURI());
+        Path agent = Path.of(org.jboss.byteman.agent.Main.class
+                .getProtectionDomain()
+                .getCodeSource()
+                .getLocation()
+                .toURI());
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(ManagementFactory.getRuntimeMXBean().getInputArguments());
@@ -72,9 +85,14 @@ class RaftBugsTest {
         command.addAll(List.of("-cp", System.getProperty("java.class.path"), RaftSimulation.class.getName()));
         command.addAll(List.of("" + SEARCH.toSeconds(), "" + System.currentTimeMillis()));
         Path output = directory.resolve("output");
-        Process process = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(output.toFile()).start();
+        Process process = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(output.toFile())
+                .start();
         try {
-            assertThat(process.waitFor(SEARCH.multipliedBy(2))).as("the search has ended").isTrue();
+            assertThat(process.waitFor(SEARCH.multipliedBy(2)))
+                    .as("the search has ended")
+                    .isTrue();
             return Files.readString(output);
         } finally {
             process.destroyForcibly();

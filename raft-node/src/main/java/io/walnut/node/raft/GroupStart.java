@@ -15,6 +15,7 @@ import io.walnut.node.raft.health.TermAndRole;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.members.MembershipChanges;
+import io.walnut.node.raft.repair.DamagedStart;
 import io.walnut.node.raft.skip.EntrySkipping;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
@@ -37,7 +38,6 @@ import io.walnut.node.raft.vote.RaftMeta;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.TakeoverMark;
 import io.walnut.node.task.PeriodicTask;
-import io.walnut.node.raft.repair.DamagedStart;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import java.io.IOException;
@@ -117,7 +117,9 @@ final class GroupStart {
         return new GroupStart(options, state, opener, onFailure).run();
     }
 
-    private GroupStart(RaftOptions options, ReplicatedState state, DamagedStart.Opener opener, Consumer<Throwable> onFailure) throws IOException {
+    private GroupStart(
+            RaftOptions options, ReplicatedState state, DamagedStart.Opener opener, Consumer<Throwable> onFailure)
+            throws IOException {
         String nodeId = options.nodeId();
         Path directory = options.groupDirectory();
         this.options = options;

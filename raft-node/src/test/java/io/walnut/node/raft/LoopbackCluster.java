@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.walnut.node.config.SkipRequest;
 import io.walnut.node.net.FreePorts;
+import io.walnut.node.raft.repair.DamagedStart;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.raft.transport.Peer;
@@ -22,7 +23,6 @@ import java.util.UUID;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import io.walnut.node.raft.repair.DamagedStart;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.apache.ratis.server.impl.ElectionPause;

@@ -56,10 +56,11 @@ final class Clients implements AutoCloseable {
         GroupWrites writes = leader.node().writes();
         boolean staged = random.nextInt(4) > 0;
         for (int left = 1 + random.nextInt(2); left > 0; left--) {
-            Oracle.Submission submission =
-                    oracle.submitting(leader, random.nextInt(random.nextBoolean() ? 20 : Machines.MAX_COMMAND_BYTES - 100));
+            Oracle.Submission submission = oracle.submitting(
+                    leader, random.nextInt(random.nextBoolean() ? 20 : Machines.MAX_COMMAND_BYTES - 100));
             ByteBuffer command = US_ASCII.encode(submission.text);
-            var _ = (staged ? writes.stage(List.of(command), null) : writes.submit(command)).whenComplete(submission::answered);
+            var _ = (staged ? writes.stage(List.of(command), null) : writes.submit(command))
+                    .whenComplete(submission::answered);
         }
         if (staged) {
             writes.sync();
@@ -71,7 +72,8 @@ final class Clients implements AutoCloseable {
         closed = true;
         for (Thread thread : threads) {
             Uninterruptibles.joinUninterruptibly(thread, RaftRun.PATIENCE);
-            BrokenRule.check(!thread.isAlive(), "calls end", () -> "a client waits at " + List.of(thread.getStackTrace()));
+            BrokenRule.check(
+                    !thread.isAlive(), "calls end", () -> "a client waits at " + List.of(thread.getStackTrace()));
         }
     }
 }

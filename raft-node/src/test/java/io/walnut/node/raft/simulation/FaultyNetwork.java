@@ -78,7 +78,8 @@ final class FaultyNetwork {
     private CompletableFuture<MessageLite> deliver(PeerCall call, String to, PeerCall.Handler receiver) {
         return passes(call.from(), to)
                 ? receiver.handle(call)
-                        .thenCompose(answer -> passes(to, call.from()) ? CompletableFuture.completedFuture(answer) : lost())
+                        .thenCompose(
+                                answer -> passes(to, call.from()) ? CompletableFuture.completedFuture(answer) : lost())
                 : lost();
     }
 
@@ -92,7 +93,8 @@ final class FaultyNetwork {
     }
 
     private Executor within(int maxMs) {
-        return CompletableFuture.delayedExecutor(random.nextInt(maxMs), TimeUnit.MILLISECONDS, Thread::startVirtualThread);
+        return CompletableFuture.delayedExecutor(
+                random.nextInt(maxMs), TimeUnit.MILLISECONDS, Thread::startVirtualThread);
     }
 
     /** The sender learns of a loss at once, as if its connection had broken. Its timeout would outlast most faults of a run. */

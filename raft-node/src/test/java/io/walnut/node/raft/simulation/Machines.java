@@ -37,7 +37,8 @@ final class Machines {
         private volatile @Nullable Running running;
 
         private Machine() throws IOException {
-            peer = new Peer("n" + (all.size() + 1), "127.0.0.1", FreePorts.onLoopback(1).getFirst());
+            peer = new Peer(
+                    "n" + (all.size() + 1), "127.0.0.1", FreePorts.onLoopback(1).getFirst());
         }
 
         String id() {
@@ -118,7 +119,8 @@ final class Machines {
 
     /** Cuts the power of these machines at the same moment, and returns how many of them were on. */
     int cutPower(List<Machine> machines) throws IOException {
-        List<Machine> on = machines.stream().filter(machine -> machine.running != null).toList();
+        List<Machine> on =
+                machines.stream().filter(machine -> machine.running != null).toList();
         on.forEach(machine -> network.unplug(machine.id()));
         on.forEach(machine -> machine.disk.powerOff());
         for (Machine machine : on) {

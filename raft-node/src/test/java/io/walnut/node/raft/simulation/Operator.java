@@ -33,7 +33,8 @@ final class Operator implements AutoCloseable {
     }
 
     private interface Change {
-        List<Member> make(MembershipChanges changes) throws ChangeRefusedException, SubmitException, InterruptedException;
+        List<Member> make(MembershipChanges changes)
+                throws ChangeRefusedException, SubmitException, InterruptedException;
     }
 
     Operator(Machines machines, Oracle oracle, Consumer<String> trace) {
@@ -49,7 +50,8 @@ final class Operator implements AutoCloseable {
             return;
         }
         List<Member> members = leader.node().members();
-        Optional<Member> learner = members.stream().filter(member -> !member.votes()).findFirst();
+        Optional<Member> learner =
+                members.stream().filter(member -> !member.votes()).findFirst();
         if (learner.isPresent()) {
             String id = learner.get().id();
             if (learner.get().state() == Member.State.DRAINED && random.nextBoolean()) {
@@ -74,8 +76,10 @@ final class Operator implements AutoCloseable {
     }
 
     void transferLeadership() {
-        machines.latestLeader().ifPresent(leader -> begin("transfer the leadership of " + leader.id(), () ->
-                leader.node().transferLeadership(Duration.ofSeconds(1))));
+        machines.latestLeader()
+                .ifPresent(leader -> begin(
+                        "transfer the leadership of " + leader.id(),
+                        () -> leader.node().transferLeadership(Duration.ofSeconds(1))));
     }
 
     /** Returns the number of changes of the members that are known to have succeeded. */
@@ -94,7 +98,8 @@ final class Operator implements AutoCloseable {
     private void begin(String name, Call call) {
         if (current.isDone()) {
             trace.accept("the operator begins to " + name);
-            current = CompletableFuture.runAsync(() -> run(name, call), Thread.ofPlatform().daemon().name("operator")::start);
+            current = CompletableFuture.runAsync(
+                    () -> run(name, call), Thread.ofPlatform().daemon().name("operator")::start);
         }
     }
 

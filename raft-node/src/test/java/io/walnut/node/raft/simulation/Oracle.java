@@ -88,7 +88,8 @@ final class Oracle {
                 pastVoters.stream().skip(changesBefore).forEach(voters::add);
                 lastAcknowledged.accumulateAndGet(result.index(), Math::max);
                 checks.add(() -> checkAcknowledged(result, voters, disks));
-            } else if ((failure instanceof CompletionException ? failure.getCause() : failure) instanceof SubmitException e
+            } else if ((failure instanceof CompletionException ? failure.getCause() : failure)
+                            instanceof SubmitException e
                     && !(e instanceof SubmitException.OutcomeUnknown)) {
                 checks.add(() -> refused.set(number(text)));
             }
@@ -100,7 +101,8 @@ final class Oracle {
             if (position >= history.size()) {
                 compare(leader);
             }
-            String what = "command " + number(text) + ", which " + leader.id() + " acknowledged as entry " + result.index();
+            String what =
+                    "command " + number(text) + ", which " + leader.id() + " acknowledged as entry " + result.index();
             check(
                     position < history.size() && history.get(position).equals(new Command(result.index(), text)),
                     "an acknowledged command is at its index",
@@ -118,9 +120,12 @@ final class Oracle {
                     .map(Map.Entry::getKey)
                     .toList();
             check(
-                    voters.stream().anyMatch(set -> 2 * holders.stream().filter(set::contains).count() > set.size()),
+                    voters.stream()
+                            .anyMatch(set ->
+                                    2 * holders.stream().filter(set::contains).count() > set.size()),
                     "a majority has synced an acknowledged command",
-                    () -> what + ", was durable only on " + holders + " of the voters " + voters.stream().distinct().toList());
+                    () -> what + ", was durable only on " + holders + " of the voters "
+                            + voters.stream().distinct().toList());
         }
     }
 
@@ -136,10 +141,14 @@ final class Oracle {
     /** Asks a member for a read barrier, and judges the answer if one comes. */
     void read(Running member) {
         long needed = lastAcknowledged.get();
-        var _ = member.node().reads().readBarrier().thenAccept(index -> checks.add(() -> check(
-                index >= needed,
-                "a read sees what was acknowledged",
-                () -> member.id() + " read at entry " + index + " after the acknowledgement of entry " + needed)));
+        var _ = member.node()
+                .reads()
+                .readBarrier()
+                .thenAccept(index -> checks.add(() -> check(
+                        index >= needed,
+                        "a read sees what was acknowledged",
+                        () -> member.id() + " read at entry " + index + " after the acknowledgement of entry "
+                                + needed)));
     }
 
     /** Call this before each change of the members. */
@@ -211,7 +220,8 @@ final class Oracle {
         for (int i = 0; i < file.length; i += MARK.length()) {
             if (file[i] == '<') {
                 int from = Math.max(0, i - MARK.length());
-                Matcher found = START.matcher(new String(file, from, Math.min(i + length, file.length) - from, US_ASCII));
+                Matcher found =
+                        START.matcher(new String(file, from, Math.min(i + length, file.length) - from, US_ASCII));
                 if (found.find()) {
                     commands.set(number(found.group()));
                 }

@@ -54,14 +54,18 @@ final class RaftRun {
                 takeSteps(steps);
             }
             awaitProgress("after the faults");
-            long term = machines.running().stream().mapToLong(member -> member.node().term()).max().orElse(0);
+            long term = machines.running().stream()
+                    .mapToLong(member -> member.node().term())
+                    .max()
+                    .orElse(0);
             cutPower(machines.all());
             startAll();
             awaitProgress("after the last power cut");
             return "Seed %d passed: %d acknowledgements, %d terms, %d power cuts, %d changes of the members"
                     .formatted(seed, oracle.acknowledgements(), term, powerCuts, operator.changes());
         } catch (BrokenRule e) {
-            throw new AssertionError("Seed " + seed + " breaks the rule " + e.getMessage() + "\n" + String.join("\n", trace), e);
+            throw new AssertionError(
+                    "Seed " + seed + " breaks the rule " + e.getMessage() + "\n" + String.join("\n", trace), e);
         }
     }
 
@@ -101,14 +105,18 @@ final class RaftRun {
         List<Machine> all = machines.all();
         Machine any = all.get(choice.nextInt(all.size()));
         String leaderId = machines.latestLeader().map(Running::id).orElse(any.id());
-        Machine leader = all.stream().filter(machine -> machine.id().equals(leaderId)).findFirst().orElseThrow();
+        Machine leader = all.stream()
+                .filter(machine -> machine.id().equals(leaderId))
+                .findFirst()
+                .orElseThrow();
         Machine target = choice.nextInt(3) == 0 ? leader : any;
         List<Machine> some = all.stream().filter(_ -> choice.nextBoolean()).toList();
         switch (choice.nextInt(24)) {
             case 0, 1 -> changeLatency(target, choice);
             case 2 -> stall(List.of(target), choice.nextInt(3_000));
             case 3, 4 -> stall(some, choice.nextInt(500));
-            case 5 -> stall(all.stream().filter(machine -> !machine.equals(leader)).toList(), choice.nextInt(500));
+            case 5 ->
+                stall(all.stream().filter(machine -> !machine.equals(leader)).toList(), choice.nextInt(500));
             case 6, 7 -> {
                 int percent = choice.nextInt(3) * choice.nextInt(10);
                 say(percent + " % of the requests meet a fault");
@@ -178,9 +186,12 @@ final class RaftRun {
         long before = oracle.lastAcknowledged();
         await("no command is acknowledged " + when, () -> oracle.lastAcknowledged() > before);
         long index = oracle.lastAcknowledged();
-        await("a member does not catch up " + when, () -> machines.latestLeader()
-                .filter(leader -> leader.node().members().stream().allMatch(member -> hasCaughtUp(member, index)))
-                .isPresent());
+        await(
+                "a member does not catch up " + when,
+                () -> machines.latestLeader()
+                        .filter(leader ->
+                                leader.node().members().stream().allMatch(member -> hasCaughtUp(member, index)))
+                        .isPresent());
         oracle.forgetComparisons();
         judge();
     }
@@ -196,9 +207,12 @@ final class RaftRun {
         long endNanos = System.nanoTime() + PATIENCE.toNanos();
         while (!condition.getAsBoolean()) {
             judge();
-            BrokenRule.check(System.nanoTime() - endNanos < 0, "the cluster makes progress", () -> machines.running().stream()
-                    .map(member -> member.node().status().toString())
-                    .collect(Collectors.joining("\n", otherwise + "\n", "")));
+            BrokenRule.check(
+                    System.nanoTime() - endNanos < 0,
+                    "the cluster makes progress",
+                    () -> machines.running().stream()
+                            .map(member -> member.node().status().toString())
+                            .collect(Collectors.joining("\n", otherwise + "\n", "")));
             Uninterruptibles.sleepUninterruptibly(POLL_INTERVAL);
         }
     }
@@ -209,7 +223,8 @@ final class RaftRun {
     }
 
     private void say(String sentence) {
-        trace.add("%6d ms, entry %d: %s".formatted((System.nanoTime() - startNanos) / 1_000_000, oracle.lastAcknowledged(), sentence));
+        trace.add("%6d ms, entry %d: %s"
+                .formatted((System.nanoTime() - startNanos) / 1_000_000, oracle.lastAcknowledged(), sentence));
     }
 
     private static List<String> ids(List<Machine> machines) {
