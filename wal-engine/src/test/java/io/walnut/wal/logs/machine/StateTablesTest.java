@@ -13,6 +13,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 
 /**
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.TestFactory;
  * up to an empty line. A second result after {@code ---- version 5} applies if the table is run on that version of the state. A line without
  * a result only prepares, and must not be refused. {@code start FILE} begins again with an empty state, and runs the steps of that file.
  */
+@Tag("full")
 class StateTablesTest {
     private static final Path TABLES = Path.of("src/test/resources/tables");
 

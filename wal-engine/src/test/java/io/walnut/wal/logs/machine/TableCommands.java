@@ -114,6 +114,7 @@ final class TableCommands {
         return switch (verb) {
             case "create" -> new Command.Configure(nowMs, word(), 0, true, settings());
             case "create-topic" -> new Command.CreateSeries(nowMs, word(), (int) number(), settings(), "");
+            case "rewind" -> new Command.Rewind(nowMs);
             case "grow" -> new Command.GrowSeries(nowMs, series(word()), (int) number());
             case "trim" -> new Command.Trim(word(), Command.ANY_LOG, number());
             case "seal" -> new Command.Seal(word(), Command.ANY_LOG);
@@ -148,7 +149,10 @@ final class TableCommands {
                 new Command.Undelete(id(word()), word(), words.remove("keep-expired"), words.remove("stay-open"));
             case "purge" -> new Command.Purge(option("up-to", Long.MAX_VALUE), numbers());
             case "import" ->
-                importing(id(word()), option("end", 0), number(), (int) option("records", 1), option("time", nowMs));
+                new Command.Import(
+                        nowMs,
+                        List.of(imported(id(word()), option("end", 0), number(), option("records", 1))),
+                        List.of(option("time", nowMs)));
             case "finish" -> new Command.FinishRestore(series(word()), word(), words.remove("single"));
             default -> throw new IllegalArgumentException("there is no command '" + verb + "'");
         };
@@ -212,11 +216,17 @@ final class TableCommands {
             long end = from.startOffset();
             require(new Command.SkipOffsets(to, 0, end, RESTORE_EPOCH, RESTORE_EPOCH));
             require(new Command.Trim(working + "/" + number, to, end));
-            for (BatchLocation batch : backup.batches().locate(from.id(), end, 100)) {
+            List<BatchLocation> batches = backup.batches().locate(from.id(), end, 100);
+            List<AppendItem> items = new ArrayList<>();
+            for (BatchLocation batch : batches) {
                 long offset = Math.max(end, batch.baseOffset());
-                require(importing(to, end, offset, (int) (batch.endOffset() - offset), batch.timestampMs()));
+                items.add(imported(to, end, offset, batch.endOffset() - offset));
                 end = batch.endOffset();
             }
+            require(new Command.Import(
+                    nowMs,
+                    items,
+                    batches.stream().map(BatchLocation::timestampMs).toList()));
             require(new Command.SkipOffsets(to, end, from.endOffset(), RESTORE_EPOCH, RESTORE_EPOCH));
         }
         var export = new LogExport(backup);
@@ -233,10 +243,9 @@ final class TableCommands {
         return keys.isEmpty() ? Result.applied() : require(new Command.ImportKeys(keys));
     }
 
-    private Command importing(long logId, long end, long offset, int count, long appendedMs) {
-        var item = new AppendItem(
-                logId, 0, 0, end, count, 0, ByteBuffer.allocate(1), offset, option("writer-epoch", RESTORE_EPOCH));
-        return new Command.Import(nowMs, List.of(item), List.of(appendedMs));
+    private AppendItem imported(long logId, long end, long offset, long count) {
+        long epoch = option("writer-epoch", RESTORE_EPOCH);
+        return new AppendItem(logId, 0, 0, end, (int) count, 0, ByteBuffer.allocate(1), offset, epoch);
     }
 
     /** Sends each log's state for a copy called {@code name}, or only the bytes between the options {@code from} and {@code to}. */

@@ -108,7 +108,7 @@ final class TableText {
 
     private static List<String> log(LogStateMachine state, String name, String usualSettings) {
         LogState log = Objects.requireNonNull(state.log(name));
-        LogInfo info = log.info();
+        LogInfo info = state.logs().describe(name).orElseThrow();
         List<String> lines = new ArrayList<>();
         lines.add("offsets %d..%d, created at %d, writer epoch %d%s"
                 .formatted(
