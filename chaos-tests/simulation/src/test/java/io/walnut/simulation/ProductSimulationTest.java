@@ -3,7 +3,7 @@ package io.walnut.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.simulation.Simulation;
-import io.walnut.simulation.model.Coverage;
+import io.walnut.simulation.model.Situations;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.LongStream;
@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class ProductSimulationTest {
-    private final Coverage coverage = new Coverage();
-    private final Simulation simulation = ProductWorld.simulation(coverage);
+    private final Situations situations = new Situations();
+    private final Simulation simulation = ProductWorld.simulation(situations);
 
     @Test
     void aFewSeedsKeepAllPromises() {
@@ -22,10 +22,9 @@ class ProductSimulationTest {
 
     @Test
     @Tag("full")
-    void moreSeedsLetNineInTenPairsOfFeaturesMeet() {
-        simulation.check(LongStream.rangeClosed(4, 28));
-        assertThat(coverage.pairs(true))
-                .hasSizeGreaterThan(9 * coverage.pairs(false).size());
+    void moreSeedsMeetThreeInFourSituations() {
+        simulation.check(LongStream.rangeClosed(4, 80));
+        assertThat(situations.missing()).hasSizeLessThan(Situations.all().size() / 4);
     }
 
     @Test

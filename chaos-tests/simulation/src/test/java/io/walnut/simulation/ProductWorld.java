@@ -1,5 +1,6 @@
 package io.walnut.simulation;
 
+import com.google.common.collect.Iterables;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.node.simulation.Simulation;
@@ -10,7 +11,7 @@ import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.cluster.SimulatedStore;
 import io.walnut.simulation.kafka.KafkaClients;
 import io.walnut.simulation.kafka.ShareGroup;
-import io.walnut.simulation.model.Coverage;
+import io.walnut.simulation.model.Situations;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.operator.Archiving;
 import io.walnut.simulation.operator.Backups;
@@ -28,6 +29,7 @@ import io.walnut.simulation.workload.Administration;
 import io.walnut.simulation.workload.BadRequests;
 import io.walnut.simulation.workload.ClientQuotas;
 import io.walnut.simulation.workload.ClockCorrection;
+import io.walnut.simulation.workload.Combinations;
 import io.walnut.simulation.workload.Crowds;
 import io.walnut.simulation.workload.Describing;
 import io.walnut.simulation.workload.FullDisks;
@@ -68,6 +70,14 @@ public final class ProductWorld implements World {
     /** Long enough for each periodic job to have its turn. */
     private static final Duration ROUND = Duration.ofSeconds(6);
 
+    private static final int STEPS = 150;
+
+    /** One seed in this many has each of the optional activities. */
+    private static final int SEEDS_PER_ACTIVITY = 6;
+
+    /** An activity that every seed gets, or null. */
+    private static final String ACTIVITY = System.getProperty("walnut.activity");
+
     private final Scheduler scheduler;
     private final Path directory;
     private final LoggedErrors errors;
@@ -82,11 +92,14 @@ public final class ProductWorld implements World {
     private Reading reading;
     private List<Activity> activities;
 
-    public static Simulation simulation(Coverage coverage) {
-        return new Simulation(SmallWorld.of((scheduler, random) -> new ProductWorld(scheduler, random, coverage)), 400);
+    /** The activities whose events and final checks this seed runs. */
+    private List<Activity> chosen;
+
+    public static Simulation simulation(Situations situations) {
+        return new Simulation(SmallWorld.of((scheduler, random) -> new ProductWorld(scheduler, random, situations)), STEPS);
     }
 
-    private ProductWorld(Scheduler scheduler, RandomGenerator random, Coverage coverage) throws IOException {
+    private ProductWorld(Scheduler scheduler, RandomGenerator random, Situations situations) throws IOException {
         this.scheduler = scheduler;
         this.directory = Files.isWritable(MEMORY)
                 ? Files.createTempDirectory(MEMORY, "walnut-")
@@ -96,7 +109,7 @@ public final class ProductWorld implements World {
         var group = new ScriptedGroup(
                 scheduler,
                 new SimulatedStore(scheduler),
-                new Model(coverage, scheduler::say),
+                new Model(situations, scheduler::say),
                 new UUID(0, 1).toString(),
                 limits(random),
                 directory);
@@ -138,26 +151,30 @@ public final class ProductWorld implements World {
 
     /** Starts the nodes of a group, and gives it new clients. */
     private void continueOn(ScriptedGroup group) throws IOException {
-        scene = new Scene(group);
+        var weights = new SplittableRandom(weightSeed);
+        scene = new Scene(group, Scene.anyTargets(weights));
         administration = new Administration(scene);
         reading = new Reading(scene);
         var packs = new PackLedger(scene);
         var backups = new Backups(scene, packs, this::continueOn);
+        var writer = new Writing(scene, "Writer 1");
+        var mishaps = new Mishaps(scene);
+        var smallHeap = new SmallHeap(scene);
         activities = List.of(
-                new Mishaps(scene),
+                mishaps,
                 backups,
                 new LostPacks(scene, packs, backups),
                 new Takeovers(scene, this::continueOn),
                 new OlderVolumes(scene),
                 administration,
                 reading,
-                new Writing(scene, "Writer 1"),
+                writer,
                 new Writing(scene, "Writer 2"),
                 new KafkaClients(scene),
                 new Recipes(scene),
                 new Jobs(scene),
                 new Crowds(scene),
-                new SmallHeap(scene),
+                smallHeap,
                 new IndexDamage(scene),
                 new Races(scene),
                 new Describing(scene),
@@ -178,12 +195,18 @@ public final class ProductWorld implements World {
                 // These come last, because their final checks let days pass, and weaken the rules about times.
                 new Archiving(scene, packs),
                 new ClockCorrection(scene));
-        var weights = new SplittableRandom(weightSeed);
+        List<Activity> always = List.of(mishaps, administration, writer, smallHeap);
+        chosen = activities.stream()
+                .filter(activity -> weights.nextInt(SEEDS_PER_ACTIVITY) == 0 || always.contains(activity) || nameOf(activity).equals(ACTIVITY))
+                .toList();
+        scheduler.say("The activities are " + chosen.stream().map(ProductWorld::nameOf).toList() + ".");
         actions.clear();
-        for (Activity activity : activities) {
+        for (Activity activity : Iterables.concat(chosen, List.of(new Combinations(scene, administration, activities)))) {
+            // The activities that a seed has in addition are what it is about.
+            int factor = always.contains(activity) || activity instanceof Combinations ? 1 : 3;
             for (Activity.Event event : activity.events()) {
                 actions.addAll(
-                        Collections.nCopies(event.weight() * Scene.pick(weights, List.of(0, 1, 1, 3)), event.action()));
+                        Collections.nCopies(factor * event.weight() * Scene.pick(weights, List.of(0, 1, 1, 3)), event.action()));
             }
         }
         actions.addAll(Collections.nCopies(actions.size() / 25 + 1, this::letTimePass));
@@ -191,6 +214,10 @@ public final class ProductWorld implements World {
             node.start();
         }
         scheduler.runFor(Duration.ofSeconds(2));
+    }
+
+    private static String nameOf(Activity activity) {
+        return activity.getClass().getSimpleName();
     }
 
     @Override
@@ -226,7 +253,7 @@ public final class ProductWorld implements World {
         reading.verifyAll(random);
         FinalChecks.afterQuietWeek(scene);
         scene.model.requireSettingsApplied(scheduler.millis());
-        for (Activity activity : activities) {
+        for (Activity activity : chosen) {
             activity.afterQuietWeek(random);
             scene.awaitClients();
         }

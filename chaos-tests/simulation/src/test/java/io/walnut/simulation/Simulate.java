@@ -2,10 +2,13 @@ package io.walnut.simulation;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
+import com.google.common.base.Throwables;
 import io.walnut.node.raft.repair.RepairWorld;
 import io.walnut.node.simulation.Simulation;
-import io.walnut.simulation.model.Coverage;
+import io.walnut.simulation.model.Situations;
+import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
@@ -14,15 +17,19 @@ import org.slf4j.LoggerFactory;
 
 /** The program behind {@code .ci/simulate}. It prints one shrunk trace for each rule that is broken. */
 public final class Simulate {
-    /** A run of this length must have covered everything. */
-    private static final double MINUTES_FOR_COVERAGE = 10;
+    /** A run of this length must have met every situation. */
+    private static final double MINUTES_FOR_ALL_SITUATIONS = 60;
+
+    private static final boolean STOPS_AT_FAILURE = Boolean.getBoolean("walnut.first-failure");
+    private static final int PROCESSES =
+            Integer.getInteger("walnut.processes", STOPS_AT_FAILURE ? 1 : Runtime.getRuntime().availableProcessors());
 
     private static final double SHARE_OF_REPAIR = 0.2;
 
     private Simulate() {}
 
     /** The arguments are the minutes to run, and optionally the first seed. */
-    public static void main(String[] args) {
+    public static void main(String[] args) throws IOException, InterruptedException {
         double minutes = Double.parseDouble(args[0]);
         long first = args.length > 1 ? Long.parseLong(args[1]) : System.currentTimeMillis();
 
@@ -36,22 +43,25 @@ public final class Simulate {
                 throw new IllegalArgumentException("walnut.world is '" + world + "', expected product or repair");
         };
         ((Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME)).setLevel(Level.OFF);
-        var coverage = new Coverage();
-        Simulation product = ProductWorld.simulation(coverage);
+        var situations = new Situations();
+        Simulation product = ProductWorld.simulation(situations);
         var repair = new Simulation(RepairWorld::new, RepairWorld.STEPS);
         if (repeats) {
             (world.equals("repair") ? repair : product).check(LongStream.empty());
             return;
         }
-        boolean passed = repairMinutes == 0 || run("repair", repair, first, repairMinutes);
+        boolean passed;
+        if (PROCESSES > 1) {
+            passed = Sweep.run(PROCESSES, args[0], first, situations);
+        } else {
+            passed = repairMinutes == 0 || run("repair", repair, first, repairMinutes);
+            passed &= minutes == repairMinutes || run("product", product, first, minutes - repairMinutes);
+            Sweep.endIfPart(passed, situations);
+        }
         if (minutes > repairMinutes) {
-            passed &= run("product", product, first, minutes - repairMinutes);
-
-            System.out.println(coverage.pairs(true).size() + " pairs of features met in one log; missing pairs: "
-                    + coverage.pairs(false) + "; missing commands: " + coverage.missingCommands());
-            passed &= (coverage.pairs(false).isEmpty()
-                            && coverage.missingCommands().isEmpty())
-                    || minutes < MINUTES_FOR_COVERAGE;
+            List<String> missing = situations.missing();
+            System.out.println(missing.size() + " of " + Situations.all().size() + " situations never arose: " + missing);
+            passed &= missing.isEmpty() || minutes < MINUTES_FOR_ALL_SITUATIONS;
         }
         System.out.println(passed ? "Passed." : "Failed.");
         System.exit(passed ? 0 : 1);
@@ -64,7 +74,7 @@ public final class Simulate {
         long seed = first;
         long begin = System.nanoTime();
         while (System.nanoTime() - begin < minutes * 60e9
-                && (failures.isEmpty() || !Boolean.getBoolean("walnut.first-failure"))) {
+                && (failures.isEmpty() || !STOPS_AT_FAILURE)) {
             Simulation.Run run = simulation.run(seed++);
             steps += run.steps().size();
             simulated = simulated.plus(run.simulated());
@@ -72,8 +82,7 @@ public final class Simulate {
                 System.out.println("Seed " + (seed - 1) + " of " + world + " breaks the rule \"" + run.rule()
                         + "\". Its trace follows after shrinking.");
                 Simulation.Run shrunk = simulation.shrink(run);
-                System.out.println("-Dwalnut.world=" + world + " " + shrunk.report());
-                shrunk.failure().printStackTrace(System.out);
+                System.out.println("-Dwalnut.world=" + world + " " + shrunk.report() + "\n" + Throwables.getStackTraceAsString(shrunk.failure()));
             } else if (run.failure() != null) {
                 System.out.println("Seed " + (seed - 1) + " also breaks the rule \"" + run.rule() + "\".");
             }

@@ -15,14 +15,8 @@ final class SimulationProcess {
 
     /** Returns what it has printed. */
     static String run(Path directory, List<String> options, String... arguments) throws Exception {
-        List<String> command = new ArrayList<>();
-        command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(ManagementFactory.getRuntimeMXBean().getInputArguments());
-        command.addAll(options);
-        command.addAll(List.of("-cp", System.getProperty("java.class.path"), Simulate.class.getName()));
-        command.addAll(List.of(arguments));
         Path output = directory.resolve("output");
-        Process process = new ProcessBuilder(command)
+        Process process = Sweep.process(options, arguments)
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile())
                 .start();

@@ -198,7 +198,7 @@ final class AccessAdmin {
             case 0 -> rewriteFile(random);
             case 1, 2 -> changePassword(random);
             case 3 -> tryWithoutFile(random);
-            default -> changeAcls(random);
+            default -> changeAcls(random, Stream.generate(() -> anyAcl(random)).limit(random.nextInt(6)).toList());
         }
     }
 
@@ -225,10 +225,16 @@ final class AccessAdmin {
         return Optional.ofNullable(reply.value()).filter(_ -> exact);
     }
 
-    private void changeAcls(RandomGenerator random) throws Exception {
+    /** Allows something on a topic, and denies it on one of its partitions. */
+    void contradict(RandomGenerator random, String log) throws Exception {
+        String operation = Scene.pick(random, List.of("ALL", "READ"));
+        changeAcls(random, List.of(
+                Acl.of("User:*", Acl.ANY_HOST, "ALLOW", operation, "TOPIC", "LITERAL", Scene.nameOf(log)),
+                Acl.of("User:" + WITH_TOKEN, Acl.ANY_HOST, "DENY", operation, "TOPIC", "LITERAL", log)));
+    }
+
+    private void changeAcls(RandomGenerator random, List<Acl> added) throws Exception {
         List<Acl> before = Rights.aclsIn(table());
-        List<Acl> added =
-                Stream.generate(() -> anyAcl(random)).limit(random.nextInt(6)).toList();
         List<Acl> removed = before.stream()
                 .filter(acl -> random.nextInt(MAX_ACLS) < before.size() / 3 && !added.contains(acl))
                 .toList();

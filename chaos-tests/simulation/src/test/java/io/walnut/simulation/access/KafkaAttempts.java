@@ -55,7 +55,7 @@ final class KafkaAttempts {
     }
 
     Attempt any(RandomGenerator random) {
-        String log = ServiceAttempts.anyLog(random);
+        String log = new ServiceAttempts(scene).anyLog(random);
         String own = ServiceAttempts.ownLog(random);
         TopicPartition partition = partitionOf(log);
         Function<Rights, Verdict> transacts = rights -> rights.onTransactionalId(Operation.WRITE, TRANSACTIONAL_ID);

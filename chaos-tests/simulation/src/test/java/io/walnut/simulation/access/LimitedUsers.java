@@ -75,6 +75,11 @@ public final class LimitedUsers implements Activity {
     }
 
     @Override
+    public List<LogAction> preparations() {
+        return List.of(admin.client.on(admin::contradict));
+    }
+
+    @Override
     public void afterQuietWeek(RandomGenerator random) {
         client.start(random, this::work);
     }

@@ -72,8 +72,8 @@ record ServiceAttempts(Scene scene) {
         return Scene.pick(random, List.of(LOG, TOPIC + "/0", TOPIC + "/1"));
     }
 
-    static String anyLog(RandomGenerator random) {
-        return random.nextBoolean() ? ownLog(random) : Scene.anyLog(random);
+    String anyLog(RandomGenerator random) {
+        return random.nextBoolean() ? ownLog(random) : scene.anyLog(random);
     }
 
     Attempt any(RandomGenerator random) {

@@ -12,6 +12,7 @@ import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.simulation.SimulatedEnvironment;
+import io.walnut.simulation.model.Operation;
 import io.walnut.simulation.model.StateRules;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.machine.LogStateMachine;
@@ -179,6 +180,7 @@ public final class SimulatedNode {
                 group.newDirectory(),
                 StateRules.answers(member.replicated.state()));
         if (member.applied == group.commitIndex()) {
+            group.model.arose(Operation.SNAPSHOT);
             StateRules.checkSameAsReplica(member.replicated.state(), group.model);
         }
     }

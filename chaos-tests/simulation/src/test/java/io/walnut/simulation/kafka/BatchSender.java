@@ -2,7 +2,6 @@ package io.walnut.simulation.kafka;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.simulation.model.Feature;
 import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Scene;
@@ -159,7 +158,6 @@ final class BatchSender {
     }
 
     private void judge(ModelRecord record, WrittenRecord before) {
-        record.log.mark(Feature.KAFKA_PRODUCER);
         check(
                 before == null
                         || reusedIn.contains(record.log.name)

@@ -4,7 +4,6 @@ import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.simulation.cluster.SimulatedNode;
-import io.walnut.simulation.model.Feature;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -55,7 +54,7 @@ final class CheckedConsumer {
     }
 
     void poll(RandomGenerator random) throws Exception {
-        String log = Scene.anyLog(random);
+        String log = scene.anyLog(random);
         long position = scene.anyOffset(random, log);
         for (int left = 1 + random.nextInt(3); left > 0; left--) {
             position = fetch(random, log, position);
@@ -176,7 +175,6 @@ final class CheckedConsumer {
                             "a reader gets only visible records",
                             record::toString);
                     found.put(record.offset, record.payload);
-                    log.mark(Feature.KAFKA_CONSUMER);
                 }
             }
             next = Math.max(next, batch.nextOffset());
@@ -198,7 +196,7 @@ final class CheckedConsumer {
 
     /** Asks for the start, the stable end, or the first record from a time on. */
     void listOffsets(RandomGenerator random) throws Exception {
-        String name = Scene.anyLog(random);
+        String name = scene.anyLog(random);
         long timeMs = Scene.pick(
                 random,
                 List.of(

@@ -44,7 +44,7 @@ public final class KafkaClients implements Activity {
     @Override
     public List<Event> events() {
         List<Event> events = new ArrayList<>(List.of(
-                idempotent.client.event(8, random -> idempotent.produce(random, Scene.anyLog(random))),
+                idempotent.client.event(8, random -> idempotent.produce(random, scene.anyLog(random))),
                 consumer.client.event(5, consumer::poll),
                 consumer.client.event(2, consumer::listOffsets),
                 job.client.event(2, this::runJob),
@@ -54,10 +54,20 @@ public final class KafkaClients implements Activity {
         return events;
     }
 
+    @Override
+    public List<LogAction> preparations() {
+        return List.of(streams.getFirst().client.on(streams.getFirst()::write));
+    }
+
+    @Override
+    public List<LogAction> operations() {
+        return List.of(streams.getFirst().client.on((random, _) -> streams.getFirst().end(random, true)), streams.getFirst().client.on((random, _) -> streams.getFirst().end(random, false)));
+    }
+
     /** Writes, ends its transaction, or does both in turn. Now and then it runs many transactions in a row. */
-    private static void advance(RandomGenerator random, TransactionalProducer stream) throws Exception {
+    private void advance(RandomGenerator random, TransactionalProducer stream) throws Exception {
         boolean writes = random.nextBoolean();
-        String log = Scene.anyLog(random);
+        String log = scene.anyLog(random);
         for (int left = random.nextInt(4) == 0 ? 20 : 1 + random.nextInt(3); left > 0; left--, writes = !writes) {
             if (!writes) {
                 stream.end(random, random.nextInt(3) > 0);
@@ -74,7 +84,7 @@ public final class KafkaClients implements Activity {
     private void runJob(RandomGenerator random) throws Exception {
         for (int left = 1 + random.nextInt(3); left > 0; left--) {
             job.restartAs(random.nextInt(5) == 0 ? "stream-1" : "job-" + ++jobs);
-            if (job.write(random, Scene.anyLog(random)) && random.nextInt(8) > 0) {
+            if (job.write(random, scene.anyLog(random)) && random.nextInt(8) > 0) {
                 job.end(random, random.nextInt(3) > 0);
             }
         }

@@ -9,7 +9,7 @@ import io.walnut.node.simulation.Scheduler;
 import io.walnut.simulation.cluster.ScriptedGroup;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.cluster.SimulatedStore;
-import io.walnut.simulation.model.Coverage;
+import io.walnut.simulation.model.Situations;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Scene;
@@ -146,7 +146,7 @@ class KafkaLeaderChangeTest {
                 var opened = new ScriptedGroup(
                         scheduler,
                         new SimulatedStore(scheduler),
-                        new Model(new Coverage(), scheduler::say),
+                        new Model(new Situations(), scheduler::say),
                         new UUID(0, 1).toString(),
                         Map.of(),
                         directory)) {

@@ -29,7 +29,7 @@ import jdk.jfr.Event;
 public final class ShareGroup implements Activity {
     static final String NAME = "billing";
     static final String QUEUE = "share/" + NAME;
-    private static final List<String> TOPICS = List.of(Scene.TOPIC, Scene.TOPIC, "a");
+    private static final List<String> TOPICS = List.of("a", Scene.TOPIC);
     private static final String LETTERS = "b";
 
     /** The locks that the members have acquired. */
@@ -59,7 +59,11 @@ public final class ShareGroup implements Activity {
                 new ShareConsumer(network, this, "Share consumer 2"));
         this.operator = new SimulatedClient(scene, "The operator of the groups");
         this.coordinator = new StandInCoordinator(scene, operator, this::members);
-        model.logs().stream().filter(this::hasQueue).forEach(log -> earliestStart.put(log, -1L));
+        model.keptLogs().stream().filter(this::hasQueue).forEach(log -> earliestStart.put(log, -1L));
+    }
+
+    private String anyTopic(RandomGenerator random) {
+        return scene.anyName(random).replace(LETTERS, "a");
     }
 
     private List<String> members() {
@@ -79,7 +83,7 @@ public final class ShareGroup implements Activity {
                 new ArrayList<>(List.of(operator.event(1, this::operate), operator.event(1, coordinator::work)));
         consumers.forEach(consumer -> events.add(consumer.client.event(3, random -> {
             if (model.version() >= StateVersion.QUEUES) {
-                consumer.poll(random, Scene.pick(random, TOPICS));
+                consumer.poll(random, anyTopic(random));
             }
         })));
         return events;
@@ -116,7 +120,7 @@ public final class ShareGroup implements Activity {
     }
 
     private void operate(RandomGenerator random) throws Exception {
-        String name = Scene.pick(random, TOPICS);
+        String name = anyTopic(random);
         List<ModelLog> logs = new ModelTopic(scene.group, name).logs();
         if (model.version() < StateVersion.QUEUES || logs.isEmpty()) {
             return;
@@ -174,7 +178,7 @@ public final class ShareGroup implements Activity {
     public void afterQuietWeek(RandomGenerator random) {
         ShareConsumer consumer = consumers.getFirst();
         consumer.client.start(random, own -> {
-            for (String name : Set.copyOf(TOPICS).stream().sorted().toList()) {
+            for (String name : TOPICS) {
                 List<ModelLog> logs = new ModelTopic(scene.group, name).logs();
                 if (logs.stream().anyMatch(this::hasQueue)) {
                     consumer.drain(own, name);

@@ -84,7 +84,7 @@ final class StandInCoordinator implements KafkaGroups {
 
     private void manageGroup(RandomGenerator random) throws Exception {
         String name = ConsumerGroup.KAFKA_PREFIX + GROUP;
-        ModelLog log = model.find(Scene.anyLog(random)).orElse(null);
+        ModelLog log = model.find(scene.anyLog(random)).orElse(null);
         if (log == null) {
             return;
         }

@@ -2,6 +2,7 @@ package io.walnut.simulation.model;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import com.google.common.collect.Maps;
 import io.walnut.node.simulation.BrokenRule;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
@@ -47,6 +48,7 @@ public final class Model {
     public final ModelDeletions deletions = new ModelDeletions(this);
     public final ModelReturns returns = new ModelReturns(this);
     public final WrongClocks clocks = new WrongClocks();
+    public final Situations situations;
 
     /** The last entry that has pinned a transaction, or -1. */
     public long pinnedIndex = -1;
@@ -75,7 +77,6 @@ public final class Model {
     private final Map<Result.Reason, Long> lastRefusals = new EnumMap<>(Result.Reason.class);
     private final Set<Runnable> watchers = new LinkedHashSet<>();
     private final Set<ModelLog> createdAsTopics = new HashSet<>();
-    private final Coverage coverage;
     private final Consumer<String> trace;
     private long index = -1;
     private long term;
@@ -83,14 +84,14 @@ public final class Model {
     private int versionBefore;
     private long replayedEntries;
 
-    public Model(Coverage coverage, Consumer<String> trace) {
-        this.coverage = coverage;
+    public Model(Situations situations, Consumer<String> trace) {
+        this.situations = situations;
         this.trace = trace;
     }
 
     /** Returns an empty model that keeps its first entries out of the trace. */
     public Model forReplayOf(long entries) {
-        var other = new Model(coverage, trace);
+        var other = new Model(situations, trace);
         other.clocks.inherit(clocks, entries, nowMs);
         other.replayedEntries = entries;
         return other;
@@ -158,6 +159,20 @@ public final class Model {
         return logs.values().stream().filter(ModelLog::exists).toList();
     }
 
+    /** Returns the logs that exist, or that can be undeleted. */
+    public List<ModelLog> keptLogs() {
+        return logs.values().stream().filter(log -> log.exists() || log.recoverable).toList();
+    }
+
+    public Set<Trait> traits(ModelLog log) {
+        return Trait.of(this, List.of(log));
+    }
+
+    /** Counts an operation on the whole cluster. */
+    public void arose(Operation operation) {
+        situations.arose(operation, Trait.of(this, keptLogs()));
+    }
+
     /** Judges the next entry, and returns its result. Both are null for an entry without a command. */
     public ByteBuffer apply(long entryIndex, long entryTerm, long timeMs, ByteBuffer encoded) {
         if (entryTerm != term) {
@@ -169,6 +184,7 @@ public final class Model {
         nowMs = timeMs;
         clocks.committed(index, nowMs);
         if (encoded == null) {
+            arose(Operation.ELECTION);
             return null;
         }
         Command command = null;
@@ -176,7 +192,12 @@ public final class Model {
         try {
             command = Command.decode(encoded.duplicate());
             versionBefore = replica.version();
+            Map<Operation, Set<Trait>> situation =
+                    Map.copyOf(Maps.transformValues(Operation.of(command, this), subjects -> Trait.of(this, subjects)));
             result = replica.apply(index, encoded.duplicate());
+            if (!(result instanceof Result.Rejected)) {
+                situation.forEach(situations::arose);
+            }
             returns.applied(versionBefore);
             judge(command, result);
             Command accepted = result instanceof Result.Rejected ? null : command;
@@ -230,7 +251,7 @@ public final class Model {
         Result.Rejection rejection = result instanceof Result.Rejected(Result.Rejection why) ? noteRefusal(why) : null;
         grounds(command).ifPresent(grounds -> grounds.and(ofOlderState()).judge(rejection, "the command"));
         if (rejection == null) {
-            coverage.committed(command);
+            situations.accepted(command);
         }
         switch (command) {
             case Command.Append append -> appends.append(append, result);
@@ -392,7 +413,6 @@ public final class Model {
             case Command.SkipOffsets skip -> {
                 log(skip.logId()).moveEnd(skip.toOffset());
                 log(skip.logId()).writerEpoch = skip.newEpoch();
-                mark(skip.logId(), Feature.IMPORT);
                 topics.imported(log(skip.logId()));
             }
             case Command.InitTransactions init -> transactions.init(init, ((Result.Initialized) result).producer());
@@ -407,7 +427,6 @@ public final class Model {
                         .forEach(log -> log.producers.forget(forget));
             case Command.Archive archive ->
                 archive.extents().forEach(extent -> {
-                    mark(extent.logId(), Feature.ARCHIVE);
                     say("The leader archives offsets " + extent.fromOffset() + " to " + (extent.toOffset() - 1) + " of "
                             + log(extent.logId()).name + ".");
                 });
@@ -418,7 +437,7 @@ public final class Model {
                     storedTopicsIndex = index;
                     topics.switched(createdAsTopics);
                 }
-                markAll(Feature.UPGRADE, "The state switches to version " + upgrade.version() + ".");
+                say("The state switches to version " + upgrade.version() + ".");
             }
             case Command.ChangeAccess change -> {
                 SortedMap<String, String> next = new TreeMap<>(accessAt(index));
@@ -426,7 +445,7 @@ public final class Model {
                 next.values().removeIf(String::isEmpty);
                 access.put(index, next);
             }
-            case Command.Rewind _ -> markAll(Feature.REWIND, "The leader sets the time of the logs back.");
+            case Command.Rewind _ -> say("The leader sets the time of the logs back.");
             // These have been judged together with their refusals.
             case Command.Append _, Command.Transaction _, Command.ResolveProducer _ -> {}
             // RemovalRules judges these.
@@ -450,7 +469,7 @@ public final class Model {
                 find(name).isEmpty() && !logs.containsKey(info.id()),
                 "a new log has a free name and a new id",
                 () -> name);
-        return logs.computeIfAbsent(info.id(), _ -> new ModelLog(this, info, coverage));
+        return logs.computeIfAbsent(info.id(), _ -> new ModelLog(this, info));
     }
 
     private ModelLog existing(String name) {
@@ -467,7 +486,6 @@ public final class Model {
         for (int number = from; number < to; number++) {
             ModelLog log = created(name + "/" + number);
             configure(log, settings);
-            log.mark(Feature.PARTITIONS);
         }
     }
 
@@ -496,7 +514,6 @@ public final class Model {
     private void trim(ModelLog log, long beforeOffset) {
         log.live().filter(record -> record.offset < beforeOffset).forEach(record -> {
             record.remove(ModelRecord.Removal.TRIMMED, index);
-            log.mark(Feature.TRIM);
         });
     }
 
@@ -511,7 +528,6 @@ public final class Model {
     void fence(ModelLog log, long epoch) {
         if (log.writerEpoch == Command.NO_EPOCH && epoch != Command.NO_EPOCH) {
             transactions.fence(log);
-            log.mark(Feature.WRITER_EPOCH);
         }
         log.writerEpoch = epoch;
     }
@@ -538,15 +554,6 @@ public final class Model {
         log.live()
                 .filter(record -> record.offset < stable)
                 .forEach(record -> record.visibleIndex = Math.min(record.visibleIndex, index));
-    }
-
-    private void mark(long logId, Feature feature) {
-        Optional.ofNullable(log(logId)).ifPresent(log -> log.mark(feature));
-    }
-
-    private void markAll(Feature feature, String sentence) {
-        say(sentence);
-        logs().stream().filter(log -> log.end > 0).forEach(log -> log.mark(feature));
     }
 
     void say(String sentence) {

@@ -241,11 +241,7 @@ final class ModelAppends {
             keyed.put(
                     item.keys().idempotency().id(),
                     new KeyedBatch(payloads, batch.firstOffset(), expiresMs, model.index(), hasTopicKey(item)));
-            log.mark(Feature.IDEMPOTENCY_KEY);
+            log.keysExpireMs = Math.max(log.keysExpireMs, expiresMs);
         }
-        log.markIf(item.expectedOffset() >= 0, Feature.EXPECTED_OFFSET);
-        log.markIf(item.keys().condition() != null, Feature.KEY_CONDITION);
-        log.markIf(log.setting(Setting.COMPRESSION) != 0, Feature.COMPRESSION);
-        log.markIf(payloads.stream().anyMatch(WrittenRecord::expires), Feature.TIME_TO_LIVE);
     }
 }

@@ -75,7 +75,6 @@ final class ModelCursors {
         } else {
             log.cursors.put(move.cursor(), move.offset());
         }
-        log.mark(Feature.CURSOR);
     }
 
     void lease(Command.Lease lease, Result.Leased result) {
@@ -98,7 +97,11 @@ final class ModelCursors {
                         result.epoch(),
                         result.expiresMs(),
                         model.index()));
-        log.mark(Feature.LEASE);
+    }
+
+    boolean isLeased(ModelLog log) {
+        return leases.entrySet().stream()
+                .anyMatch(lease -> lease.getKey().logId == log.id && lease.getValue().expiresMs > model.nowMs);
     }
 
     /** A queue has no lease. */

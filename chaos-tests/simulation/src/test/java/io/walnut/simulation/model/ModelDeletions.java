@@ -40,6 +40,11 @@ public final class ModelDeletions {
         return List.copyOf(byId.values());
     }
 
+    /** Returns the logs that an undelete would bring back together with this one. */
+    List<ModelLog> togetherWith(ModelLog log) {
+        return byId.values().stream().map(Deleted::logs).filter(logs -> logs.contains(log)).findAny().orElse(List.of());
+    }
+
     void delete(List<ModelLog> logs, Command.SoftDelete delete) {
         for (ModelLog log : logs) {
             log.deletedIndex = model.index();
@@ -73,7 +78,6 @@ public final class ModelDeletions {
             log.deletedIndex = ModelRecord.NEVER;
             log.namedIndex = model.index();
             log.recoverable = false;
-            log.mark(Feature.UNDELETE);
             model.queues.undeleted(log);
             if (!undelete.changes().isEmpty()) {
                 log.settings.putAll(undelete.changes());

@@ -69,10 +69,11 @@ public final class ModelLog {
     boolean endWasHidden;
 
     long archivedEnd;
-    private final Set<Feature> features = EnumSet.noneOf(Feature.class);
-    private final Coverage coverage;
 
-    ModelLog(Model model, LogInfo created, Coverage coverage) {
+    /** When the last of its idempotency keys expires. */
+    long keysExpireMs;
+
+    ModelLog(Model model, LogInfo created) {
         this.id = created.id();
         this.name = created.name();
         this.activeMs = created.createdMs();
@@ -80,19 +81,6 @@ public final class ModelLog {
         this.namedIndex = model.index();
         this.activeIndex = model.index();
         this.producers = new ModelProducers(model, this);
-        this.coverage = coverage;
-    }
-
-    public void mark(Feature feature) {
-        if (features.add(feature)) {
-            coverage.meet(feature, features);
-        }
-    }
-
-    void markIf(boolean used, Feature feature) {
-        if (used) {
-            mark(feature);
-        }
     }
 
     void moveEnd(long offset) {

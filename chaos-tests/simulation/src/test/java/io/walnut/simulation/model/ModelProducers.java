@@ -153,12 +153,11 @@ public final class ModelProducers {
                         Reason.FENCED);
     }
 
-    private long named() {
+    long named() {
         return byId.values().stream().filter(producer -> producer.named).count();
     }
 
     void open(Command.OpenProducer open, Result.Opened result) {
-        log.mark(Feature.NAMED_PRODUCER);
         if (open.remove()) {
             if (byId.containsKey(open.producerId()) && byId.get(open.producerId()).named) {
                 Producer producer = use(open.producerId(), 0);
@@ -223,7 +222,6 @@ public final class ModelProducers {
             return producer.usedMs + forget.idleMs() <= model.nowMs + model.clocks.slackSince(producer.usedIndex)
                     && (!model.transactions.hasJoined(id, log) || isOutdated(id, producer));
         });
-        log.mark(Feature.IDLE_PRODUCER);
     }
 
     /** Release 0.3.0 keeps only the epoch that has the transaction. A newer epoch begins a new sequence, so it needs no older one. */

@@ -378,7 +378,6 @@ public final class ModelQueues {
         var key = new Key(take.logId(), take.queue());
         Queue queue = queues.get(key);
         ModelLog log = model.log(take.logId());
-        log.mark(Feature.QUEUE);
         for (long offset = range.from(); offset < range.to(); offset++) {
             String name = key + " offset " + offset;
             check(
@@ -467,7 +466,6 @@ public final class ModelQueues {
         if (!letters.isEmpty()) {
             Settlement first = settlements.getFirst();
             model.say("The leader gives up " + letters.size() + " jobs of " + model.log(first.logId()).name + ".");
-            model.log(first.logId()).mark(Feature.DEAD_LETTER);
             List<String> values = appended.stream().map(WrittenRecord::value).toList();
             check(
                     values.size() == letters.size()

@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /** The transactional ids and their transactions. See docs/reference/transactions.md and docs/internals/format-logs.md. */
 public final class ModelTransactions {
@@ -83,6 +84,11 @@ public final class ModelTransactions {
     boolean hasJoined(long producerId, ModelLog log) {
         return byProducer.containsKey(producerId)
                 && byProducer.get(producerId).logIds.contains(log.id);
+    }
+
+    /** Returns the ids of the logs in which the open transaction of a transactional id has records. */
+    Stream<Long> logsOf(String name) {
+        return Stream.ofNullable(byName.get(name)).flatMap(id -> id.records.stream()).map(record -> record.log.id);
     }
 
     int epochOf(long producerId) {
@@ -263,7 +269,6 @@ public final class ModelTransactions {
             record.open = false;
             record.log.undecided.remove(record.offset);
             record.decidedIndex = model.index();
-            record.log.mark(commit ? Feature.COMMIT : Feature.ABORT);
             if (!commit) {
                 record.remove(ModelRecord.Removal.ABORTED, model.index());
             }

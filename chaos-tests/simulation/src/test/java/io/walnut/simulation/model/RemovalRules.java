@@ -39,7 +39,6 @@ record RemovalRules(Model model) {
         }
         for (ModelRecord record : gone) {
             record.remove(retention ? ModelRecord.Removal.TRIMMED : ModelRecord.Removal.COMPACTED, model.index());
-            log.mark(retention ? Feature.RETENTION : Feature.COMPACTION);
             if (command instanceof Command.Compact compact) {
                 compacted(record, compact.compaction().timestampMs());
             }
@@ -59,9 +58,6 @@ record RemovalRules(Model model) {
                 () -> log.name);
         log.start = now.startOffset();
         log.sealed = now.sealed();
-        if (log.sealed) {
-            log.mark(Feature.SEAL);
-        }
     }
 
     /** A compaction may overtake the command. The log then ends up as if retention had come first. */

@@ -7,7 +7,7 @@ import com.google.common.base.Splitter;
 import io.walnut.node.raft.repair.RepairWorld;
 import io.walnut.node.simulation.Simulation;
 import io.walnut.simulation.ProductWorld;
-import io.walnut.simulation.model.Coverage;
+import io.walnut.simulation.model.Situations;
 import java.util.BitSet;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -34,7 +34,7 @@ public final class SeedRunner {
 
     public static void main(String[] args) {
         ((Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME)).setLevel(Level.OFF);
-        Simulation product = ProductWorld.simulation(new Coverage());
+        Simulation product = ProductWorld.simulation(new Situations());
         var repair = new Simulation(RepairWorld::new, RepairWorld.STEPS);
         for (String line; (line = IO.readln()) != null; ) {
             List<String> words = Splitter.on(CharMatcher.anyOf(": ")).splitToList(line);

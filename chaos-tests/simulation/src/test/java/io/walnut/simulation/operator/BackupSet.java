@@ -2,12 +2,14 @@ package io.walnut.simulation.operator;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
 import io.walnut.cli.backup.BackupLocation;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.node.simulation.BrokenRule;
 import io.walnut.protocol.admin.v1.MarkBackupRequest;
 import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.Trait;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.logs.StateVersion;
@@ -45,6 +47,9 @@ final class BackupSet {
 
     /** The backups whose marks the cluster has acknowledged. */
     final Set<Made> marked = new HashSet<>();
+
+    /** What the logs held, by the index of each backup. */
+    final Map<Long, Map<ModelLog, Set<Trait>>> traits = new HashMap<>();
 
     /** While this is set, a backup may mistake an older one for its predecessor. */
     boolean damagedDescription;
@@ -146,6 +151,7 @@ final class BackupSet {
                 "a backup continues one that the cluster has marked",
                 backup::id);
         made.put(backup.index, backup);
+        traits.put(backup.index, Maps.toMap(scene.model.keptLogs(), scene.model::traits));
         if (scene.model.version() >= StateVersion.BACKUP_MARKS && !damagedDescription) {
             checkPoints(backup, before == null ? -1 : before.index);
         }

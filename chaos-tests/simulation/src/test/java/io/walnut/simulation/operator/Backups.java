@@ -60,12 +60,22 @@ public final class Backups implements Activity {
                 case 0, 1, 2 -> create(random, anyNode(random), random.nextInt(8) == 0);
                 case 3 -> prune(random);
                 case 4, 5 -> restore(random);
-                case 6 -> restores.restoreLog(Scene.anyLog(random), random.nextInt(4) == 0);
-                case 7 -> restores.restoreLogAtAnyPoint(random, Scene.anyLog(random));
+                case 6 -> restores.restoreLog(scene.anyLog(random), random.nextInt(4) == 0);
+                case 7 -> restores.restoreLogAtAnyPoint(random, scene.anyLog(random));
                 case 8, 9, 10 -> damage(random);
                 default -> deleteByMistake(random);
             }
         }));
+    }
+
+    @Override
+    public List<LogAction> operations() {
+        return List.of((random, log) -> {
+ if (create(random, anyNode(random), false, false).isPresent()) {
+ restores.restoreLog(log, false);
+ restore(random);
+ }
+ });
     }
 
     private SimulatedNode anyNode(RandomGenerator random) {
@@ -203,7 +213,7 @@ public final class Backups implements Activity {
         if (create(random, node, false).isPresent()) {
             switch (random.nextInt(3)) {
                 case 0 -> backups.verifyIntact();
-                case 1 -> restores.restoreLog(Scene.anyLog(random), false);
+                case 1 -> restores.restoreLog(scene.anyLog(random), false);
                 default -> restores.restoreAnyPoint(random);
             }
         }

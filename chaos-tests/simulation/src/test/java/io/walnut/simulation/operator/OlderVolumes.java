@@ -5,7 +5,6 @@ import static io.walnut.node.simulation.BrokenRule.check;
 import io.walnut.simulation.cluster.MemberDisk;
 import io.walnut.simulation.cluster.ScriptedGroup;
 import io.walnut.simulation.cluster.SimulatedNode;
-import io.walnut.simulation.model.Feature;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Administration;
 import io.walnut.simulation.workload.Scene;
@@ -99,7 +98,6 @@ public final class OlderVolumes implements Activity {
         for (Pack pack : scene.model.archive().neededPacks()) {
             check(source.store.original(pack.name()).isPresent(), "a copy spares the packs of its source", pack::name);
         }
-        scene.model.logs().forEach(log -> log.mark(Feature.OLDER_VOLUMES));
         for (SimulatedNode node : stopped) {
             if (!node.isRunning()) {
                 node.start();

@@ -6,8 +6,8 @@ import io.walnut.cli.backup.DamagedBackupException;
 import io.walnut.node.config.ObjectStoreConfig;
 import io.walnut.node.objects.DirectoryObjectStore;
 import io.walnut.node.raft.RaftOptions;
-import io.walnut.simulation.model.Feature;
 import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.Operation;
 import io.walnut.simulation.operator.BackupSet.Made;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.logs.StateVersion;
@@ -17,8 +17,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.random.RandomGenerator;
 
 /** The rules for {@code restore} and {@code restore-log}. See docs/operate/backup.md. */
@@ -120,7 +122,9 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
                                         : record.appendedIndex > wanted),
                 "a restore reaches the chosen point",
                 () -> "it ends at index " + index);
-        var successor = new Successor(scene, member, index, Feature.RESTORE);
+        var successor = new Successor(scene, member, index);
+        Optional.ofNullable(backups.traits.get(index))
+                .ifPresent(logs -> logs.values().forEach(traits -> scene.model.situations.arose(Operation.RESTORE, traits)));
         boolean whole = successor.verify("a restore equals the model", new DirectoryObjectStore(tier), losses);
         if (!allowIncomplete) {
             List<String> needed =
@@ -220,7 +224,8 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
             if (records.unreadable().isEmpty() && scene.model.version() >= StateVersion.WHOLE_RESTORES) {
                 new RestoredCopy(scene, expected, index, losses).restoreAndCompare(log, copy);
             }
-            log.mark(Feature.RESTORE_LOG);
+            scene.model.situations.arose(
+                    Operation.RESTORE_LOG, backups.traits.getOrDefault(found, Map.of()).getOrDefault(log, Set.of()));
         });
     }
 

@@ -15,7 +15,6 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
 import io.walnut.simulation.cluster.MemberDisk;
 import io.walnut.simulation.cluster.ScriptedGroup;
-import io.walnut.simulation.model.Feature;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.Wal;
@@ -39,7 +38,6 @@ public final class Successor {
     private final Scene scene;
     private final RaftOptions member;
     private final long index;
-    private final Feature origin;
     private final MemberDisk.Snapshot snapshot;
     private final NavigableMap<Long, ByteBuffer> commands = new TreeMap<>();
 
@@ -49,11 +47,10 @@ public final class Successor {
     }
 
     /** @param index the last entry that comes from the old cluster */
-    Successor(Scene scene, RaftOptions member, long index, Feature origin) throws IOException {
+    Successor(Scene scene, RaftOptions member, long index) throws IOException {
         this.scene = scene;
         this.member = member;
         this.index = index;
-        this.origin = origin;
         Path file = OfflineRepair.openSnapshots(member.groupDirectory())
                 .getLatestSnapshot()
                 .getFiles()
@@ -102,7 +99,6 @@ public final class Successor {
                             RestoredRecords.read(found.get(), offset -> read(pages, found.get(), offset));
                     records.compare(rule, log, index, losses);
                     whole &= records.unreadable().isEmpty();
-                    log.mark(origin);
                 }
             }
             new RestoredState(scene, index).compareCluster(rule, replicated.state());
@@ -152,7 +148,6 @@ public final class Successor {
         }
         ScriptedGroup next = old.fork(nextId(scene).toString(), past);
         next.nodes.forEach(node -> node.disk.install(snapshot, commands));
-        next.model.logs().forEach(log -> log.mark(origin));
         handover.continueOn(next);
     }
 }

@@ -6,7 +6,7 @@ import io.walnut.node.raft.bootstrap.Takeover;
 import io.walnut.node.simulation.BrokenRule;
 import io.walnut.simulation.cluster.MemberDisk;
 import io.walnut.simulation.cluster.SimulatedNode;
-import io.walnut.simulation.model.Feature;
+import io.walnut.simulation.model.Operation;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.logs.StateVersion;
@@ -28,6 +28,11 @@ public record Takeovers(Scene scene, Successor.Handover handover) implements Act
                 takeOver(random, Scene.pick(random, nodes));
             }
         }));
+    }
+
+    @Override
+    public List<LogAction> operations() {
+        return List.of((random, _) -> events().getFirst().action().run(random));
     }
 
     private void takeOver(RandomGenerator random, SimulatedNode node) throws Exception {
@@ -63,8 +68,10 @@ public record Takeovers(Scene scene, Successor.Handover handover) implements Act
         var successor = new Successor(
                 scene,
                 MemberDirectory.options(takeover.outcome().group(), standby.options.directory()),
-                last,
-                Feature.TAKEOVER);
+                last);
+        if (last == scene.model.index()) {
+            scene.model.arose(Operation.TAKEOVER);
+        }
         boolean _ = successor.verify("a takeover equals the model", scene.group.store.direct(), (_, _) -> false);
         if (random.nextInt(4) == 0) {
             successor.replaceCluster(handover);

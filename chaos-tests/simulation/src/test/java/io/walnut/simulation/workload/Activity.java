@@ -18,6 +18,21 @@ public interface Activity {
         return List.of();
     }
 
+    /** Like an {@link Action}, for a given log or its topic. */
+    interface LogAction {
+        void run(RandomGenerator random, String log) throws Exception;
+    }
+
+    /** Each of these leaves one kind of state in a log. {@link Combinations} uses them in every seed. */
+    default List<LogAction> preparations() {
+        return List.of();
+    }
+
+    /** What {@link Combinations} may then do to that log. */
+    default List<LogAction> operations() {
+        return List.of();
+    }
+
     /** Undoes the faults of this activity. */
     default void heal() throws Exception {}
 

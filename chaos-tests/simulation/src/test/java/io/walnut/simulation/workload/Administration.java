@@ -20,6 +20,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.List;
@@ -49,18 +50,28 @@ public final class Administration implements Activity {
     @Override
     public List<Event> events() {
         return List.of(
-                admin.event(4, random -> create(random, Scene.anyLog(random))),
-                admin.event(5, random -> alter(random, Scene.anyLog(random))),
-                admin.event(2, random -> trim(random, Scene.anyLog(random))),
-                admin.event(3, this::compact),
-                admin.event(1, random -> replace(random, Scene.anyLog(random))),
-                admin.event(1, random -> sealOrFence(random, Scene.anyLog(random))),
+                admin.event(4, random -> create(random, scene.anyLog(random))),
+                admin.event(5, random -> alter(random, scene.anyLog(random))),
+                admin.event(2, random -> trim(random, scene.anyLog(random))),
+                admin.event(3, random -> compact(random, scene.anyLog(random))),
+                admin.event(1, random -> replace(random, scene.anyLog(random))),
+                admin.event(1, random -> sealOrFence(random, scene.anyLog(random))),
                 admin.event(2, this::undelete),
                 admin.event(1, this::changeTopic),
                 admin.event(2, this::moveCursor),
-                admin.event(1, this::importRecords),
+                admin.event(1, random -> importRecords(random, scene.anyLog(random))),
                 admin.event(1, this::changeAccess),
                 admin.event(1, this::upgrade));
+    }
+
+    @Override
+    public List<LogAction> preparations() {
+        return List.of(admin.on((random, log) -> alter(admin.describe(log), Map.of(Setting.MAX_RECORDS, random.nextLong(4, 40)))));
+    }
+
+    @Override
+    public List<LogAction> operations() {
+        return List.of(admin.on(this::alter), admin.on(this::trim), admin.on(this::compact), admin.on(this::sealOrFence), admin.on(this::replace), admin.on(this::importRecords), admin.on((random, _) -> changeTopic(random)), admin.on((random, _) -> upgrade(random)));
     }
 
     /** Returns a task that changes a log, mostly so that it keeps more records. */
@@ -179,8 +190,8 @@ public final class Administration implements Activity {
                 (node, call) -> node.service().logs().trim(call, log.name(), log.id(), offset));
     }
 
-    private void compact(RandomGenerator random) throws Exception {
-        LogInfo log = admin.describe(Scene.anyLog(random));
+    private void compact(RandomGenerator random, String name) throws Exception {
+        LogInfo log = admin.describe(name);
         admin.say("compacts " + log.name());
         ModelLog expected = scene.model.log(log.id());
         long beganIndex = scene.model.index();
@@ -205,7 +216,31 @@ public final class Administration implements Activity {
         }
     }
 
+    LogAction creation() {
+        return admin.on((random, log) -> {
+            if (scene.model.find(log).isEmpty()) {
+                create(random, log);
+            }
+        });
+    }
+
+    LogAction deletion() {
+        return admin.on((_, log) -> delete(log.replaceFirst("/.*", "/0")));
+    }
+
+    LogAction undeletion() {
+        return admin.on((random, _) -> undelete(random));
+    }
+
     private void replace(RandomGenerator random, String name) throws Exception {
+        delete(name);
+        if (random.nextInt(3) == 0) {
+            undelete(random);
+        }
+        create(random, name);
+    }
+
+    private void delete(String name) throws Exception {
         LogInfo log = admin.describe(name);
         boolean topic = log.name().equals(Scene.TOPIC + "/0");
         admin.say("deletes " + (topic ? "the topic " + Scene.TOPIC : log.name()));
@@ -217,10 +252,6 @@ public final class Administration implements Activity {
             }
             return null;
         });
-        if (random.nextInt(3) == 0) {
-            undelete(random);
-        }
-        create(random, log.name());
     }
 
     private boolean mayPurge(long ageMs, boolean hasArchived) {
@@ -242,7 +273,7 @@ public final class Administration implements Activity {
         if (all.isEmpty()) {
             return;
         }
-        ModelDeletions.Deleted deleted = random.nextBoolean() ? all.getLast() : Scene.pick(random, all);
+        ModelDeletions.Deleted deleted = random.nextInt(4) > 0 ? Collections.max(all, Comparator.comparingLong(each -> each.logs().getFirst().deletedIndex)) : Scene.pick(random, all);
         ModelLog first = deleted.logs().getFirst();
         boolean purges = random.nextInt(6) == 0;
         admin.say((purges ? "purges " : "brings back ") + deleted.name() + " with the id " + first.id);
@@ -315,7 +346,7 @@ public final class Administration implements Activity {
     }
 
     private void moveCursor(RandomGenerator random) throws Exception {
-        LogInfo log = admin.describe(Scene.anyLog(random));
+        LogInfo log = admin.describe(scene.anyLog(random));
         var update = new CursorUpdate(
                 log.name(), "mark", scene.anyOffset(random, log.name()), OptionalLong.empty(), Command.NO_EPOCH);
         boolean remove = random.nextInt(5) == 0;
@@ -332,8 +363,8 @@ public final class Administration implements Activity {
     }
 
     /** Makes the calls of {@code restore-log}. */
-    private void importRecords(RandomGenerator random) throws Exception {
-        LogInfo log = admin.describe(Scene.anyLog(random));
+    private void importRecords(RandomGenerator random, String name) throws Exception {
+        LogInfo log = admin.describe(name);
         List<WrittenRecord> records = scene.newRecords(random, log.name());
         NewBatch batch = admin.batch(log.name(), records, null, OptionalLong.empty());
         long offset = log.endOffset() + random.nextInt(3);

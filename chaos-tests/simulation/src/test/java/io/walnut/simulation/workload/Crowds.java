@@ -120,7 +120,7 @@ public final class Crowds implements Activity {
 
     /** Each record comes from a new producer. Then an earlier producer repeats its batch. */
     private void useProducers(RandomGenerator random) throws Exception {
-        LogInfo log = random.nextBoolean() ? crowd.describe(Scene.anyLog(random)) : open(PREFIX + random.nextInt(LOGS));
+        LogInfo log = random.nextBoolean() ? crowd.describe(scene.anyLog(random)) : open(PREFIX + random.nextInt(LOGS));
         int count = model.limits.maxProducers < LOGS ? model.limits.maxProducers + random.nextInt(2) : 2;
         for (int left = count; left > 0; left--) {
             long beganAt = model.log(log.id()).end;

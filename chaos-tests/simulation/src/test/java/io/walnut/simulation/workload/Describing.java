@@ -45,7 +45,7 @@ public final class Describing implements Activity {
         return List.of(
                 monitor.event(2, this::listLogs),
                 monitor.event(1, this::listTransactions),
-                monitor.event(4, random -> describe(random, Scene.anyLog(random))));
+                monitor.event(4, random -> describe(random, scene.anyLog(random))));
     }
 
     @Override

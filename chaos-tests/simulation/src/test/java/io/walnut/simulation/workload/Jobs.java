@@ -37,7 +37,6 @@ import jdk.jfr.Event;
 /** Consumers of queues that are slow, fail, die and repeat their requests, and the operator of these queues. */
 public final class Jobs implements Activity {
     private static final String QUEUE = "jobs";
-    private static final List<String> NAMES = List.of("a", Scene.TOPIC, "a", Scene.TOPIC, "b");
 
     private final Scene scene;
     private final Model model;
@@ -57,18 +56,28 @@ public final class Jobs implements Activity {
     public List<Event> events() {
         return List.of(
                 operator.event(2, this::operate),
-                operator.event(2, this::schedule),
+                operator.event(2, random -> schedule(random, scene.anyLog(random))),
                 operator.event(1, this::pause),
                 new Event(14, random -> {
                     SimulatedClient consumer = Scene.pick(random, consumers);
-                    consumer.start(random, own -> consume(own, consumer));
+                    consumer.start(random, own -> consume(own, consumer, scene.anyName(own)));
                 }));
     }
 
+    @Override
+    public List<LogAction> preparations() {
+        return List.of(operator.on(this::lockAndSchedule));
+    }
+
+    @Override
+    public List<LogAction> operations() {
+        return List.of(consumers.getFirst().on((random, log) -> consume(random, consumers.getFirst(), Scene.nameOf(log))), operator.on((random, log) -> configure(random, operator, Scene.nameOf(log))));
+    }
+
     private void operate(RandomGenerator random) throws Exception {
-        String name = Scene.pick(random, NAMES);
+        String name = scene.anyName(random);
         switch (random.nextInt(9)) {
-            case 8 -> importJobs(random, Scene.anyLog(random));
+            case 8 -> importJobs(random, scene.anyLog(random));
             case 0 -> {
                 operator.say("deletes the queue of " + name);
                 operator.call(usesQueue(name), (node, call) -> {
@@ -91,7 +100,7 @@ public final class Jobs implements Activity {
                         (node, call) -> node.service().groups().seek(call, QUEUE, name, OffsetSpec.START, false));
             }
             case 2 -> {
-                String log = Scene.anyLog(random);
+                String log = scene.anyLog(random);
                 var update = new CursorUpdate(log, QUEUE, scene.anyOffset(random, log), OptionalLong.empty(), 0);
                 operator.say("sets the cursor " + QUEUE + " of " + log + " to " + update.offset());
                 operator.call(
@@ -103,9 +112,17 @@ public final class Jobs implements Activity {
         }
     }
 
-    private void schedule(RandomGenerator random) throws Exception {
+    private void lockAndSchedule(RandomGenerator random, String log) throws Exception {
+        if (model.find(log).filter(this::hasQueue).isEmpty()) {
+            configure(random, operator, Scene.nameOf(log));
+        }
+        schedule(random, log);
+        var demand = new JobOperations.Demand(2, JobOperations.MAX_BYTES, Settlement.DEFAULT_DURATION, random.nextLong());
+        var _ = take(operator, Scene.nameOf(log), demand, Duration.ZERO);
+    }
+
+    private void schedule(RandomGenerator random, String log) throws Exception {
         if (model.version() >= StateVersion.QUEUE_CONTROLS) {
-            String log = Scene.anyLog(random);
             List<WrittenRecord> jobs = Stream.generate(() -> WrittenRecord.dueAt(
                             scene.scheduler.millis()
                                     + (random.nextInt(4) == 0 ? -1 : 1)
@@ -119,14 +136,14 @@ public final class Jobs implements Activity {
             if (random.nextBoolean()) {
                 var all = new JobOperations.Demand(
                         100, JobOperations.MAX_BYTES, Settlement.DEFAULT_DURATION, random.nextLong());
-                var _ = take(operator, log.replaceFirst("/.*", ""), all, Duration.ZERO);
+                var _ = take(operator, Scene.nameOf(log), all, Duration.ZERO);
             }
         }
     }
 
     private void pause(RandomGenerator random) throws Exception {
         if (model.version() >= StateVersion.QUEUE_CONTROLS) {
-            pause(operator, Scene.pick(random, NAMES), random.nextInt(3) == 0);
+            pause(operator, scene.anyName(random), random.nextInt(3) == 0);
         }
     }
 
@@ -265,8 +282,7 @@ public final class Jobs implements Activity {
         return !log.sealed && !log.isCompacted() && log.writerEpoch == 0;
     }
 
-    private void consume(RandomGenerator random, SimulatedClient consumer) throws Exception {
-        String name = Scene.pick(random, NAMES);
+    private void consume(RandomGenerator random, SimulatedClient consumer, String name) throws Exception {
         if (model.find(name)
                 .or(() -> model.find(name + "/0"))
                 .filter(log -> model.queues.of(log).contains(QUEUE))
@@ -346,7 +362,7 @@ public final class Jobs implements Activity {
             }
             case 6 -> settle(consumer, name, job, Settlement.Outcome.UNDO, delayMs, List.of());
             case 5 -> settle(consumer, name, job, Settlement.Outcome.ACK, Settlement.DEFAULT_DURATION, List.of());
-            default -> storeResult(consumer, name, job, Scene.anyLog(random));
+            default -> storeResult(consumer, name, job, scene.anyLog(random));
         }
     }
 

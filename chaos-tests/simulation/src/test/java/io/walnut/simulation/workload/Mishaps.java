@@ -27,6 +27,14 @@ public record Mishaps(Scene scene) implements Activity {
                 new Event(1, this::setClocks));
     }
 
+    @Override
+    public List<LogAction> operations() {
+        return List.of((random, _) -> elect(random), (random, _) -> {
+ takeSnapshot(random);
+ crash(random);
+ });
+    }
+
     private SimulatedNode victim(RandomGenerator random) {
         SimulatedNode any = Scene.pick(random, scene.group.nodes);
         return random.nextBoolean() ? scene.group.leader().orElse(any) : any;

@@ -58,13 +58,13 @@ public final class Reading implements Activity {
         return List.of(
                 reader.event(8, this::read),
                 follower.event(2, this::tail),
-                reader.event(5, random -> get(reader.anyNode(random), Scene.anyLog(random), Scene.anyKey(random))),
+                reader.event(5, random -> get(reader.anyNode(random), scene.anyLog(random), Scene.anyKey(random))),
                 reader.event(3, this::search),
-                reader.event(3, random -> count(reader.anyNode(random), Scene.anyLog(random))));
+                reader.event(3, random -> count(reader.anyNode(random), scene.anyLog(random))));
     }
 
     private void read(RandomGenerator random) throws Exception {
-        String log = Scene.anyLog(random);
+        String log = scene.anyLog(random);
         SimulatedNode at = reader.anyNode(random);
         long from = scene.anyOffset(random, log);
         long maxRecords = random.nextBoolean() ? 0 : random.nextLong(10);
@@ -156,7 +156,7 @@ public final class Reading implements Activity {
     }
 
     private void tail(RandomGenerator random) throws Exception {
-        LogInfo log = follower.describe(Scene.anyLog(random));
+        LogInfo log = follower.describe(scene.anyLog(random));
         SimulatedNode at = follower.anyNode(random);
         var spec = new ReadSpec(log.name(), log.id(), log.startOffset(), Consistency.LINEARIZABLE, null, null, true);
         var scan = new Scan(new ReadCheck(model), spec.fromOffset(), 0);
@@ -219,7 +219,7 @@ public final class Reading implements Activity {
         if (Scene.LOGS.stream().allMatch(log -> model.find(log).isPresent())) {
             follower.start(random, own -> {
                 tail(own);
-                tailAtLostNode(Scene.anyLog(own), own.nextBoolean());
+                tailAtLostNode(scene.anyLog(own), own.nextBoolean());
             });
         }
     }
@@ -298,7 +298,7 @@ public final class Reading implements Activity {
     }
 
     private void search(RandomGenerator random) throws Exception {
-        String name = Scene.anyLog(random);
+        String name = scene.anyLog(random);
         long near = scene.anyOffset(random, name);
         boolean byEventTime = random.nextBoolean();
         ToLongFunction<ModelRecord> time = record -> byEventTime ? record.timeMs() : record.appendedMs;

@@ -58,7 +58,7 @@ public final class Recipes implements Activity {
     public List<Event> events() {
         return List.of(
                 counter.event(
-                        6, random -> compareAndSet(random, counter, Scene.anyLog(random), Scene.anyKey(random), true)),
+                        6, random -> compareAndSet(random, counter, scene.anyLog(random), Scene.anyKey(random), true)),
                 new Event(2, this::contend),
                 bank.event(5, this::transfer),
                 table.event(3, this::buildTable),
@@ -66,6 +66,16 @@ public final class Recipes implements Activity {
                     SimulatedClient worker = Scene.pick(random, workers);
                     worker.start(random, own -> work(own, worker));
                 }));
+    }
+
+    @Override
+    public List<LogAction> preparations() {
+        return List.of(workers.getFirst().on((_, log) -> lease(workers.getFirst(), workers.getFirst().describe(log), 30_000, Command.NO_EPOCH)));
+    }
+
+    @Override
+    public List<LogAction> operations() {
+        return List.of(counter.on((random, log) -> compareAndSet(random, counter, log, Scene.anyKey(random), false)));
     }
 
     private static void think(SimulatedClient client, RandomGenerator random) throws InterruptedException {
@@ -137,7 +147,7 @@ public final class Recipes implements Activity {
     /** An append that expects the end of the log has seen all records before it. */
     private void transfer(RandomGenerator random) throws Exception {
         boolean guaranteed = model.version() >= StateVersion.HIDDEN_RECORDS;
-        LogInfo log = bank.describe(Scene.anyLog(random));
+        LogInfo log = bank.describe(scene.anyLog(random));
         Scan seen = bank.read(bank.anyNode(random), log, log.startOffset(), 0);
         bank.say(
                 "finds that " + log.name() + " ends at " + log.endOffset() + ", and reads it up to " + seen.nextOffset);
@@ -160,7 +170,7 @@ public final class Recipes implements Activity {
         long beganMs = scene.scheduler.millis();
         long beganIndex = model.index();
         boolean guaranteed = model.version() >= StateVersion.DELETE_HOLDS;
-        LogInfo log = table.describe(Scene.anyLog(random));
+        LogInfo log = table.describe(scene.anyLog(random));
         ModelLog expected = model.log(log.id());
         Map<String, ModelRecord> values = new TreeMap<>();
         long offset = log.startOffset();
@@ -188,7 +198,7 @@ public final class Recipes implements Activity {
 
     /** Workers that store their results together with their cursor process each record once. */
     private void work(RandomGenerator random, SimulatedClient worker) throws Exception {
-        LogInfo input = worker.describe(Scene.anyLog(random));
+        LogInfo input = worker.describe(scene.anyLog(random));
         Result.Leased lease = lease(worker, input, 1000, Command.NO_EPOCH);
         Scan page = worker.read(worker.anyNode(random), input, Math.max(lease.offset(), input.startOffset()), 5);
         think(worker, random);
@@ -196,7 +206,7 @@ public final class Recipes implements Activity {
             lease(worker, input, 2000, lease.epoch());
         }
         if (page.nextOffset > lease.offset()) {
-            String output = Scene.anyLog(random);
+            String output = scene.anyLog(random);
             var total = new WrittenRecord(null, scene.newValue());
             model.promises.whenAppended(total, record -> {
                 Long before = processed.put(input.id(), page.nextOffset);

@@ -51,10 +51,16 @@ public final class Scene {
 
     long smallHeapEndedIndex = Long.MIN_VALUE;
 
+    private final List<String> targets;
     private final long firstIndex;
     private int values;
 
     public Scene(ScriptedGroup group) {
+        this(group, LOGS);
+    }
+
+    public Scene(ScriptedGroup group, List<String> targets) {
+        this.targets = targets;
         this.group = group;
         this.scheduler = group.scheduler;
         this.model = group.model;
@@ -66,9 +72,23 @@ public final class Scene {
         return choices.get((int) (random.nextDouble() * choices.size()));
     }
 
-    /** Prefers the first logs of each kind. */
-    public static String anyLog(RandomGenerator random) {
-        return LOGS.get(2 * random.nextInt(2) + random.nextInt(3) / 2);
+    /** Returns one of the logs at which the activities of this seed aim. */
+    public String anyLog(RandomGenerator random) {
+        return pick(random, targets);
+    }
+
+    /** Like {@link #anyLog}, but returns the topic for a partition. */
+    public String anyName(RandomGenerator random) {
+        return nameOf(anyLog(random));
+    }
+
+    public static String nameOf(String log) {
+        return log.replaceFirst("/\\d+$", "");
+    }
+
+    /** Chooses the topic, the two single logs, or the topic and one log. */
+    public static List<String> anyTargets(RandomGenerator random) {
+        return pick(random, List.of(List.of("t/0", "t/1"), List.of("t/0", "t/0", "t/1", "a"), List.of("a", "a", "b")));
     }
 
     public static String anyKey(RandomGenerator random) {

@@ -66,6 +66,14 @@ public final class SimulatedClient implements CallContext.Source {
         return new Activity.Event(weight, random -> start(random, task));
     }
 
+    public interface LogTask {
+        void run(RandomGenerator random, String log) throws Exception;
+    }
+
+    public Activity.LogAction on(LogTask task) {
+        return (random, log) -> start(random, own -> task.run(own, log));
+    }
+
     /** Does nothing while the previous task runs. An error of the service ends the task, and fails the run if the cluster is calm. */
     public void start(RandomGenerator random, Task task) {
         var own = new SplittableRandom(random.nextLong());

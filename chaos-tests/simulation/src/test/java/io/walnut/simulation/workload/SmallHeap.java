@@ -57,7 +57,7 @@ public final class SmallHeap implements Activity {
         this.scene = scene;
         this.hoarder = new SimulatedClient(scene, "The hoarder");
         this.consumer = new SimulatedClient(scene, "The failing consumer");
-        long chosen = Scene.pick(scene.scheduler.random(), List.of(0, 0, 0, 0, 0, 0, 0, 0, 12_000, 24_000));
+        long chosen = Scene.pick(scene.scheduler.random(), List.of(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 12_000, 24_000));
         // A restored cluster might begin above the limit.
         this.limitBytes = scene.model.index() < 2 ? chosen : 0;
         if (limitBytes > 0) {
@@ -88,18 +88,9 @@ public final class SmallHeap implements Activity {
                 () -> node.id + " has " + usage);
     }
 
-    /** These events keep their weights in every seed, because the weights must be the same for all clusters of a run. */
     @Override
     public List<Event> events() {
-        return List.of(ifSmall(3, hoarder, this::hoard), ifSmall(2, consumer, this::failJobs));
-    }
-
-    private Event ifSmall(int weight, SimulatedClient client, SimulatedClient.Task task) {
-        return new Event(weight, random -> {
-            if (limitBytes > 0) {
-                client.start(random, task);
-            }
-        });
+        return limitBytes == 0 ? List.of() : List.of(hoarder.event(6, this::hoard), consumer.event(4, this::failJobs));
     }
 
     // ---- logs, cursors and producers

@@ -44,14 +44,24 @@ public final class Writing implements Activity {
     public List<Event> events() {
         return List.of(
                 writer.event(12, random -> {
-                    String log = Scene.anyLog(random);
+                    String log = scene.anyLog(random);
                     produce(random, log, scene.newRecords(random, log));
                 }),
                 writer.event(6, this::appendUnstamped),
-                writer.event(4, this::appendWithKey),
+                writer.event(4, random -> appendWithKey(random, scene.anyLog(random))),
                 writer.event(2, this::appendAtomically),
                 writer.event(3, this::stream),
-                writer.event(2, this::resume));
+                writer.event(2, random -> resume(random, scene.anyLog(random))));
+    }
+
+    @Override
+    public List<LogAction> preparations() {
+        return List.of(writer.on(this::appendWithKey), writer.on(this::resume));
+    }
+
+    @Override
+    public List<LogAction> operations() {
+        return List.of(writer.on((random, log) -> produce(random, log, scene.newRecords(random, log))), writer.on((random, _) -> appendAtomically(random)));
     }
 
     /** Returns a task that appends to a log. */
@@ -61,7 +71,7 @@ public final class Writing implements Activity {
 
     /** Sends several batches without waiting for the answers, and may send them all again. */
     private void stream(RandomGenerator random) throws Exception {
-        LogInfo log = writer.describe(Scene.anyLog(random));
+        LogInfo log = writer.describe(scene.anyLog(random));
         long producerId = random.nextLong(1, Long.MAX_VALUE);
         List<NewBatch> batches = new ArrayList<>();
         Reasons reasons = scene.reasons();
@@ -142,14 +152,13 @@ public final class Writing implements Activity {
     }
 
     private void appendUnstamped(RandomGenerator random) throws Exception {
-        String log = Scene.anyLog(random);
+        String log = scene.anyLog(random);
         List<WrittenRecord> records = scene.newRecords(random, log);
         writer.say("appends " + records + " to " + log);
         writer.appendOnce(1, writer.batch(log, records, null, OptionalLong.empty()));
     }
 
-    private void appendWithKey(RandomGenerator random) throws Exception {
-        String log = Scene.anyLog(random);
+    private void appendWithKey(RandomGenerator random, String log) throws Exception {
         NewBatch batch;
         if (random.nextBoolean() && !withIdempotencyKey.isEmpty()) {
             batch = Scene.pick(random, withIdempotencyKey);
@@ -182,7 +191,7 @@ public final class Writing implements Activity {
     }
 
     private void appendAtomically(RandomGenerator random) throws Exception {
-        List<NewBatch> batches = Stream.generate(() -> Scene.anyLog(random))
+        List<NewBatch> batches = Stream.generate(() -> scene.anyLog(random))
                 .limit(2)
                 .map(log -> writer.batch(log, scene.newRecords(random, log), null, OptionalLong.empty()))
                 .toList();
@@ -204,8 +213,8 @@ public final class Writing implements Activity {
     }
 
     /** Starts as a new process of a named producer, appends, and ends without waiting for the outcome. */
-    private void resume(RandomGenerator random) throws Exception {
-        LogInfo log = writer.describe(Scene.anyLog(random));
+    private void resume(RandomGenerator random, String name) throws Exception {
+        LogInfo log = writer.describe(name);
         long producerId = Integer.toUnsignedLong(Objects.hash(writer.name, log.id(), scene.group.history));
         if (random.nextInt(3) == 0) {
             reopen(random, log, producerId + (1L << 32));
