@@ -168,6 +168,11 @@ public final class Scheduler implements AutoCloseable {
         return START_MS + nanos / 1_000_000;
     }
 
+    /** Returns when a clock that is right began to show a time. */
+    public long nanoTimeAt(long millis) {
+        return (millis - START_MS) * 1_000_000;
+    }
+
     /** The action must not block. */
     public Timer after(long delayNanos, Runnable action) {
         var timer = new Timer(LongMath.saturatedAdd(nanos, Math.max(0, delayNanos)), action);

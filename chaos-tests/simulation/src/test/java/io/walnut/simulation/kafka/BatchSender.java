@@ -19,6 +19,7 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.compress.Compression;
+import org.apache.kafka.common.header.internals.RecordHeader;
 import org.apache.kafka.common.message.ProduceRequestData;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.record.TimestampType;
@@ -164,14 +165,12 @@ final class BatchSender {
                         || !scene.model.promises.copies(before).isEmpty(),
                 "no batch overtakes an earlier one",
                 () -> record + " precedes " + before);
-        long forgottenMs = scene.scheduler.millis()
-                + scene.model.clocks.totalSlack()
-                - KafkaClients.idleTime(scene).toMillis();
+        long forgottenMs = scene.scheduler.millis() - KafkaClients.idleTime(scene).toMillis();
         for (ModelRecord copy : scene.model.promises.copies(record.payload)) {
             check(
                     !copy.log.equals(record.log)
                             || (transactionalId == null
-                                    && (copy.appendedMs <= forgottenMs
+                                    && (copy.appendedMs <= forgottenMs + scene.model.clocks.slackSince(copy.appendedIndex)
                                             || record.log.producers.evicted.contains(producer.producerId()))),
                     "a record is stored once",
                     () -> record + " repeats " + copy);
@@ -194,7 +193,7 @@ final class BatchSender {
                 RecordBatch.NO_PARTITION_LEADER_EPOCH,
                 transactionalId != null,
                 records.stream()
-                        .map(record -> new SimpleRecord(record.eventMs(), bytes(record.key()), bytes(record.value())))
+                        .map(record -> new SimpleRecord(record.eventMs(), bytes(record.key()), bytes(record.value()), record.headers().stream().map(header -> new RecordHeader(header.name(), header.value())).toArray(RecordHeader[]::new)))
                         .toArray(SimpleRecord[]::new));
         TopicPartition partition = BrokerConnections.partitionOf(log);
         var data = new ProduceRequestData()

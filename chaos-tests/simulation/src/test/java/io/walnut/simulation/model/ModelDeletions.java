@@ -17,8 +17,7 @@ import java.util.stream.IntStream;
 
 /** The deletions that can be undone. See docs/operate/recovery.md. */
 public final class ModelDeletions {
-    /** Says whether the leader may make a deletion final so many milliseconds after it, given whether it has archived records. */
-    public BiPredicate<Long, Boolean> mayPurge = (_, _) -> true;
+    public PurgeRule mayPurge = (_, _, _) -> true;
 
     /** The first logs of the deletions that somebody has asked to make final. */
     public final Set<ModelLog> purgedByHand = new HashSet<>();
@@ -27,6 +26,11 @@ public final class ModelDeletions {
 
     /** By the id of the log, or of partition 0. */
     private final NavigableMap<Long, Deleted> byId = new TreeMap<>();
+
+    /** Says whether the leader may make a deletion final so many milliseconds after it. */
+    public interface PurgeRule {
+        boolean test(long ageMs, boolean hasArchived, long deletedIndex);
+    }
 
     /** A single log has 0 partitions. */
     public record Deleted(String name, int partitions, List<ModelLog> logs) {}
@@ -99,7 +103,7 @@ public final class ModelDeletions {
                 long ageMs =
                         model.nowMs + model.clocks.slackSince(logs.getFirst().deletedIndex) - logs.getFirst().deletedMs;
                 logs.getFirst().purgeWasDue = mayPurge.test(
-                        ageMs, logs.stream().flatMap(ModelLog::live).anyMatch(ModelRecord::isArchived));
+                        ageMs, logs.stream().flatMap(ModelLog::live).anyMatch(ModelRecord::isArchived), logs.getFirst().deletedIndex);
                 check(
                         purgedByHand.contains(logs.getFirst()) || logs.getFirst().purgeWasDue,
                         "a deletion can be undone for the stated time",

@@ -274,7 +274,7 @@ public final class ModelQueues {
         }
     }
 
-    /** A leader that was elected while the log was deleted has not renewed its locks. */
+    /** KNOWN FAULT: an undelete does not renew the locks, and neither has a leader that was elected while the log was deleted. */
     void undeleted(ModelLog log) {
         of(log).forEach(name -> queues.get(new Key(log.id, name)).renewedTerm = model.term());
     }

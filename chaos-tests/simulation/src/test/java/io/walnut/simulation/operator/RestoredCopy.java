@@ -37,6 +37,8 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 
 /**
  * Runs the copy of {@code restore-log} into a cluster of its own, interrupts it, and compares the result with the model. See "Restoring a log
@@ -62,7 +64,6 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
         // A later state has the partitions of a topic that was deleted for good only as single logs.
         boolean whole = topic != null
                 && copy.index() == index
-                && index % 2 == 0
                 && !scene.group.store.hasDamage()
                 && model.logs().describe(topic.name()).isEmpty();
         if (!whole && LogName.partitionNumber(log.name) >= 0) {
@@ -98,11 +99,18 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
         } catch (ConfigException e) {
             throw new IllegalStateException(e);
         } catch (IOException e) {
-            if (!whole && e instanceof DamagedBackupException) {
+            if (e instanceof DamagedBackupException) {
                 throw e; // the caller knows whether it has damaged the backup
             }
-            check(whole, RULE, e::toString); // the backups may have lost records of another partition
+            // "The command stops at lost records." The caller has read only one partition.
+            check(whole && String.valueOf(e.getMessage()).contains("--skip-lost") && mayHaveLostRecords(topic), RULE, e::toString);
         }
+    }
+
+    private boolean mayHaveLostRecords(KnownTopic topic) {
+        return IntStream.range(0, topic.partitions())
+                .mapToObj(number -> expected.expected.logs().describe(topic.partition(number)).orElseThrow())
+                .anyMatch(log -> LongStream.range(log.startOffset(), log.endOffset()).anyMatch(offset -> losses.explain(log.id(), offset)));
     }
 
     /** Returns false if the run was interrupted, after so many calls. */

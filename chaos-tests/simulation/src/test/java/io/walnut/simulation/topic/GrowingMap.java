@@ -313,7 +313,7 @@ public final class GrowingMap implements Activity {
 
     private boolean isInWindow(FirstAttempt first) {
         return first.partitionZero.exists()
-                && scene.scheduler.millis() + model.clocks.totalSlack()
+                && scene.scheduler.millis() + model.clocks.slackSince(first.beganIndex)
                         < first.beganMs + Duration.ofDays(1).toMillis();
     }
 
@@ -442,7 +442,7 @@ public final class GrowingMap implements Activity {
         }
         boolean holds = expected == null ? !wasPresent : wasPresent && KeyMap.isAt(last, expected);
         boolean sameOffset = expected != null && wasPresent && last.offset == expected.offset();
-        // An offset alone does not tell the partitions apart. The leader refuses it once for each caller.
+        // KNOWN FAULT: an offset alone does not tell the partitions apart. The leader refuses it once for each caller, and then lets it overwrite a value.
         boolean ambiguous = !namesLog && spread;
         boolean refusedBefore = last != null
                 && (reply.code() == Code.KEY_MISMATCH
@@ -461,7 +461,7 @@ public final class GrowingMap implements Activity {
                 () -> reply + " for " + expected + " at " + last);
     }
 
-    /** A condition cannot tell a log from a deleted one of the same name. */
+    /** KNOWN FAULT: a condition cannot tell a log from a deleted one of the same name, and can overwrite a value that it has not seen. */
     private boolean isOfDeletedLog(KeyMap.Found found) {
         return copies(found.record()).stream().noneMatch(record -> record.log.exists());
     }

@@ -92,13 +92,13 @@ public final class KeyMap {
     boolean mayBeAbsent(ModelRecord record) {
         return !record.isLive()
                 || record.payload.value() == null
-                || record.expiresMs() - model.clocks.totalSlack() <= scene.scheduler.millis();
+                || record.expiresMs() - model.clocks.slackSince(record.appendedIndex) <= scene.scheduler.millis();
     }
 
     boolean mayBePresent(ModelRecord record, long sinceMs) {
         return record.isLive()
                 && record.payload.value() != null
-                && record.expiresMs() >= sinceMs - model.clocks.totalSlack();
+                && record.expiresMs() >= sinceMs - model.clocks.slackSince(record.appendedIndex);
     }
 
     /** Includes removed records. */

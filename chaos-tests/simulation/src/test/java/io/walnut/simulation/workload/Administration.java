@@ -254,15 +254,15 @@ public final class Administration implements Activity {
         });
     }
 
-    private boolean mayPurge(long ageMs, boolean hasArchived) {
+    /** See the table "How long deleted logs stay" in docs/operate/recovery.md. Only a shortage since the deletion counts. */
+    private boolean mayPurge(long ageMs, boolean hasArchived, long deletedIndex) {
         Duration eraseWithin = scene.group.nodes.getFirst().config.eraseWithin();
         long keepMs = Math.min(
                 Duration.ofDays(1).toMillis(), eraseWithin.isZero() ? Long.MAX_VALUE : eraseWithin.toMillis() / 4);
         return ageMs >= keepMs
                 || (hasArchived && eraseWithin.isPositive())
-                || SmallHeap.mayRefuse(scene)
-                || SmallHeap.hasJustEnded(scene)
-                || scene.troubles.explain(Code.STORAGE_FULL, Long.MIN_VALUE + 1);
+                || scene.heapWasShortIndex >= deletedIndex
+                || scene.troubles.explain(Code.STORAGE_FULL, scene.scheduler.nanoTimeAt(scene.group.entry(deletedIndex).timeMs()));
     }
 
     /** Sometimes purges instead. It leaves the logs of other activities alone, because those rely on their deletions. */

@@ -127,7 +127,7 @@ public final class Jobs implements Activity {
                             scene.scheduler.millis()
                                     + (random.nextInt(4) == 0 ? -1 : 1)
                                             * Scene.anyDuration(random).toMillis(),
-                            scene.newValue()))
+                            scene.anyValue(random)))
                     .limit(random.nextInt(1, 5))
                     .toList();
             operator.say("appends " + jobs + " to " + log);

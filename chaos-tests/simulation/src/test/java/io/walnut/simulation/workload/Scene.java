@@ -49,7 +49,9 @@ public final class Scene {
     /** Whether all faults have ended long ago, so that every proper call must succeed. */
     public boolean calm;
 
-    long smallHeapEndedIndex = Long.MIN_VALUE;
+    /** The last entry after which a node's state had 80 % of the heap that it may use. */
+    long heapWasShortIndex = -1;
+
 
     private final List<String> targets;
     private final long firstIndex;
@@ -112,6 +114,11 @@ public final class Scene {
         return "v" + (firstIndex == 0 ? "" : firstIndex + ".") + ++values;
     }
 
+    /** Like {@link #newValue}, but the record may get headers. */
+    public String anyValue(RandomGenerator random) {
+        return random.nextInt(3) == 0 ? WrittenRecord.traced(newValue()) : newValue();
+    }
+
     /** Returns a few records, of which the first is not a delete. */
     public List<WrittenRecord> newRecords(RandomGenerator random, String name) {
         boolean compacted = model.find(name).filter(ModelLog::isCompacted).isPresent();
@@ -129,7 +136,7 @@ public final class Scene {
                             ? new WrittenRecord(key, null)
                             : new WrittenRecord(
                                     kind == 3 ? null : key,
-                                    newValue() + padding,
+                                    anyValue(random) + padding,
                                     eventMs,
                                     kind == 4 && compacted ? timeMs : BatchWriter.FOR_EVER));
         }

@@ -75,12 +75,10 @@ public final class SmallHeap implements Activity {
         return scene.group.nodes.stream().anyMatch(node -> node.heapBytes < SimulatedNode.LARGE_HEAP_BYTES);
     }
 
-    /** A command that was proposed with a small heap can be committed after the restart. */
-    static boolean hasJustEnded(Scene scene) {
-        return scene.model.index() - 10 <= scene.smallHeapEndedIndex;
-    }
-
     private void checkUsage(SimulatedNode node, HeapUsage usage) {
+        if (bytesOf(usage) >= limitBytes / 100 * 80) {
+            scene.heapWasShortIndex = scene.model.index();
+        }
         check(
                 usage.jobs().count() * JOB_BYTES <= limitBytes / 2
                         && usage.bytes() <= limitBytes * 12 / 10 + SLACK_BYTES,
@@ -159,8 +157,13 @@ public final class SmallHeap implements Activity {
                 .may(ServiceException.Code.LOG_NOT_FOUND, () -> true);
     }
 
+    /** Each job counts with the longest error that it may get. */
+    private static long bytesOf(HeapUsage usage) {
+        return usage.bytes() - usage.jobs().bytes() + usage.jobs().count() * JOB_BYTES;
+    }
+
     private boolean hasRoom(HeapUsage usage, Kind kind, long moreBytes) {
-        long bytes = usage.bytes() - usage.jobs().bytes() + usage.jobs().count() * JOB_BYTES + moreBytes;
+        long bytes = bytesOf(usage) + moreBytes;
         return bytes < (usage.of(kind).bytes() < limitBytes / 20 ? limitBytes * 12 / 10 : limitBytes);
     }
 
@@ -247,7 +250,6 @@ public final class SmallHeap implements Activity {
         if (limitBytes > 0) {
             scene.awaitClients();
             scene.scheduler.say("The operator restarts the nodes with a large heap.");
-            scene.smallHeapEndedIndex = scene.model.index();
             for (SimulatedNode node : scene.group.nodes) {
                 node.heapBytes = SimulatedNode.LARGE_HEAP_BYTES;
                 node.afterCommand = _ -> {};

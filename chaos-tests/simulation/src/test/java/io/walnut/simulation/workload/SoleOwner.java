@@ -4,6 +4,7 @@ import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.model.ModelLog;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -42,20 +43,21 @@ public final class SoleOwner {
             return Reply.refusal(ServiceException.unavailable("an earlier call may still take effect"));
         }
         String before = state();
-        var rights = scene.model.accessAt(scene.model.index());
+        long beganIndex = scene.model.index();
         Reply<T> reply = Reply.callAt(client, leader(), request);
         inDoubt = !reply.isFinal() || reply.inDoubt();
         if (!inDoubt && !reply.ok()) {
             client.environment.sleep(Duration.ofMillis(
                     5)); // usually enough to commit a command that was proposed in spite of the refusal
         }
-        // A call may have done its first step, such as creating a dead-letter log, before its right was revoked.
+        // "Permissions" in docs/develop/queues.md: "If a permission is revoked during the call, an empty dead-letter log can remain."
         boolean revoked = reply.code() == ServiceException.Code.PERMISSION_DENIED
-                && !rights.equals(scene.model.accessAt(scene.model.index()));
+                && !scene.model.accessAt(beganIndex).equals(scene.model.accessAt(scene.model.index()));
+        String after = state(log -> revoked && log.createdIndex > beganIndex && log.name.endsWith(".dead-letters") && log.end == 0);
         check(
-                inDoubt || reply.ok() || revoked || state().equals(before),
+                inDoubt || reply.ok() || after.equals(before),
                 "a refused call changes nothing",
-                () -> reply + " has turned " + before + " into " + state());
+                () -> reply + " has turned " + before + " into " + after);
         return reply;
     }
 
@@ -65,8 +67,12 @@ public final class SoleOwner {
 
     /** Returns a text that changes with the client's logs. */
     public String state() {
+        return state(_ -> false);
+    }
+
+    private String state(Predicate<ModelLog> ignored) {
         return scene.model.logs().stream()
-                .filter(log -> owns.test(log.name))
+                .filter(log -> owns.test(log.name) && !ignored.test(log))
                 .map(log -> List.of(
                         log.name,
                         log.id,
