@@ -60,6 +60,7 @@ final class FinalChecks {
             "DueLogs",
             "KeyIndexer.files",
             "ImageLayers.layers",
+            "ImageLayers.changed", // the logs that the image deletes from its layers
             "IndexMaintenance.layers",
             "PackSweeper.abandonedSinceMs",
             "PackSweeper.straySinceMs",

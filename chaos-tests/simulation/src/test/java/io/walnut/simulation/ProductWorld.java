@@ -1,5 +1,6 @@
 package io.walnut.simulation;
 
+import com.google.common.base.Splitter;
 import com.google.common.collect.Iterables;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.simulation.Scheduler;
@@ -11,8 +12,8 @@ import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.cluster.SimulatedStore;
 import io.walnut.simulation.kafka.KafkaClients;
 import io.walnut.simulation.kafka.ShareGroup;
-import io.walnut.simulation.model.Situations;
 import io.walnut.simulation.model.Model;
+import io.walnut.simulation.model.Situations;
 import io.walnut.simulation.operator.Archiving;
 import io.walnut.simulation.operator.Backups;
 import io.walnut.simulation.operator.LostPacks;
@@ -75,8 +76,8 @@ public final class ProductWorld implements World {
     /** One seed in this many has each of the optional activities. */
     private static final int SEEDS_PER_ACTIVITY = 6;
 
-    /** An activity that every seed gets, or null. */
-    private static final String ACTIVITY = System.getProperty("walnut.activity");
+    /** The names of activities that every seed gets. */
+    private static final List<String> WANTED = Splitter.on(',').splitToList(System.getProperty("walnut.activity", ""));
 
     private final Scheduler scheduler;
     private final Path directory;
@@ -96,7 +97,8 @@ public final class ProductWorld implements World {
     private List<Activity> chosen;
 
     public static Simulation simulation(Situations situations) {
-        return new Simulation(SmallWorld.of((scheduler, random) -> new ProductWorld(scheduler, random, situations)), STEPS);
+        return new Simulation(
+                SmallWorld.of((scheduler, random) -> new ProductWorld(scheduler, random, situations)), STEPS);
     }
 
     private ProductWorld(Scheduler scheduler, RandomGenerator random, Situations situations) throws IOException {
@@ -197,16 +199,20 @@ public final class ProductWorld implements World {
                 new ClockCorrection(scene));
         List<Activity> always = List.of(mishaps, administration, writer, smallHeap);
         chosen = activities.stream()
-                .filter(activity -> weights.nextInt(SEEDS_PER_ACTIVITY) == 0 || always.contains(activity) || nameOf(activity).equals(ACTIVITY))
+                .filter(activity -> weights.nextInt(SEEDS_PER_ACTIVITY) == 0
+                        || always.contains(activity)
+                        || WANTED.contains(nameOf(activity)))
                 .toList();
-        scheduler.say("The activities are " + chosen.stream().map(ProductWorld::nameOf).toList() + ".");
+        scheduler.say("The activities are "
+                + chosen.stream().map(ProductWorld::nameOf).toList() + ".");
         actions.clear();
-        for (Activity activity : Iterables.concat(chosen, List.of(new Combinations(scene, administration, activities)))) {
+        for (Activity activity :
+                Iterables.concat(chosen, List.of(new Combinations(scene, administration, activities)))) {
             // The activities that a seed has in addition are what it is about.
             int factor = always.contains(activity) || activity instanceof Combinations ? 1 : 3;
             for (Activity.Event event : activity.events()) {
-                actions.addAll(
-                        Collections.nCopies(factor * event.weight() * Scene.pick(weights, List.of(0, 1, 1, 3)), event.action()));
+                actions.addAll(Collections.nCopies(
+                        factor * event.weight() * Scene.pick(weights, List.of(0, 1, 1, 3)), event.action()));
             }
         }
         actions.addAll(Collections.nCopies(actions.size() / 25 + 1, this::letTimePass));

@@ -21,8 +21,11 @@ public final class Simulate {
     private static final double MINUTES_FOR_ALL_SITUATIONS = 60;
 
     private static final boolean STOPS_AT_FAILURE = Boolean.getBoolean("walnut.first-failure");
-    private static final int PROCESSES =
-            Integer.getInteger("walnut.processes", STOPS_AT_FAILURE ? 1 : Runtime.getRuntime().availableProcessors());
+    private static final int PROCESSES = Integer.getInteger(
+            "walnut.processes", STOPS_AT_FAILURE ? 1 : Runtime.getRuntime().availableProcessors());
+
+    /** One seed in this many is run twice, and must give the same trace. */
+    private static final int REPEAT_EVERY = Integer.getInteger("walnut.repeat-every", 20);
 
     private static final double SHARE_OF_REPAIR = 0.2;
 
@@ -60,7 +63,8 @@ public final class Simulate {
         }
         if (minutes > repairMinutes) {
             List<String> missing = situations.missing();
-            System.out.println(missing.size() + " of " + Situations.all().size() + " situations never arose: " + missing);
+            System.out.println(
+                    missing.size() + " of " + Situations.all().size() + " situations never arose: " + missing);
             passed &= missing.isEmpty() || minutes < MINUTES_FOR_ALL_SITUATIONS;
         }
         System.out.println(passed ? "Passed." : "Failed.");
@@ -73,16 +77,19 @@ public final class Simulate {
         long steps = 0;
         long seed = first;
         long begin = System.nanoTime();
-        while (System.nanoTime() - begin < minutes * 60e9
-                && (failures.isEmpty() || !STOPS_AT_FAILURE)) {
+        while (System.nanoTime() - begin < minutes * 60e9 && (failures.isEmpty() || !STOPS_AT_FAILURE)) {
             Simulation.Run run = simulation.run(seed++);
+            if (run.failure() == null && run.seed() % REPEAT_EVERY == 0) {
+                run = simulation.repeat(run);
+            }
             steps += run.steps().size();
             simulated = simulated.plus(run.simulated());
             if (run.failure() != null && failures.merge(run.rule(), 1, Integer::sum) == 1) {
                 System.out.println("Seed " + (seed - 1) + " of " + world + " breaks the rule \"" + run.rule()
                         + "\". Its trace follows after shrinking.");
                 Simulation.Run shrunk = simulation.shrink(run);
-                System.out.println("-Dwalnut.world=" + world + " " + shrunk.report() + "\n" + Throwables.getStackTraceAsString(shrunk.failure()));
+                System.out.println("-Dwalnut.world=" + world + " " + shrunk.report() + "\n"
+                        + Throwables.getStackTraceAsString(shrunk.failure()));
             } else if (run.failure() != null) {
                 System.out.println("Seed " + (seed - 1) + " also breaks the rule \"" + run.rule() + "\".");
             }

@@ -6,6 +6,7 @@ import com.google.common.base.Throwables;
 import com.google.common.hash.Hashing;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
@@ -100,6 +101,26 @@ public record Simulation(World.Factory worlds, int steps) {
             return new Run(
                     seed, begun, scheduler.trace(), Duration.ofNanos(scheduler.nanoTime()), scheduler.turns(), failure);
         }
+    }
+
+    /** Runs the same steps again. The result has a failure if it differs from the first run. */
+    public Run repeat(Run first) {
+        Run again = run(first.seed, first.steps);
+        if (again.failure != null || again.digest().equals(first.digest())) {
+            return again;
+        }
+        int line = Arrays.mismatch(first.trace.toArray(), again.trace.toArray());
+        String details = line < 0
+                ? "the traces are equal, but the runs took " + first.turns + " and " + again.turns + " turns"
+                : "from line " + line + " on, the first run had "
+                        + first.trace.subList(line, Math.min(line + 5, first.trace.size()));
+        return new Run(
+                again.seed,
+                again.steps,
+                again.trace,
+                again.simulated,
+                again.turns,
+                new BrokenRule("a seed repeats", details));
     }
 
     /** A step gets the same random numbers whichever other steps are left out. */

@@ -46,6 +46,8 @@ final class AccessAdmin {
     static final String WITH_PASSWORD = "sue";
     static final String TOKEN = "the-token-of-tom";
     private static final Principal ADMIN = new Principal(Principal.Role.ADMIN, "root");
+    private static final List<String> VERBS =
+            List.of("read", "append", "consume", "create", "alter", "trim", "delete", "webhook");
     private static final int MAX_ACLS = 12;
 
     final SimulatedClient client;
@@ -102,6 +104,14 @@ final class AccessAdmin {
         file = write(rules);
     }
 
+    InstalledFile allButOneVerb(RandomGenerator random) throws IOException {
+        String lacking = Scene.pick(random, VERBS);
+        return write(List.of(new FileRule(
+                "anyone",
+                "*",
+                VERBS.stream().filter(verb -> !verb.equals(lacking)).toList())));
+    }
+
     InstalledFile write(List<FileRule> rules) throws IOException {
         Path path = scene.group.newDirectory().resolve("access.yaml");
         Files.writeString(
@@ -112,9 +122,7 @@ final class AccessAdmin {
     }
 
     private static FileRule anyRule(RandomGenerator random) {
-        List<String> verbs = Stream.of("read", "append", "consume", "create", "alter", "trim", "delete", "webhook")
-                .filter(_ -> random.nextBoolean())
-                .toList();
+        List<String> verbs = VERBS.stream().filter(_ -> random.nextBoolean()).toList();
         return new FileRule(
                 Scene.pick(
                         random,
@@ -133,7 +141,7 @@ final class AccessAdmin {
                                 "v*",
                                 "a",
                                 "t",
-                                "m/*",
+                                "t/*",
                                 "_kafka/groups/g",
                                 "_kafka/transactions/stream-*")),
                 verbs.isEmpty() || random.nextInt(8) == 0
@@ -157,8 +165,8 @@ final class AccessAdmin {
                 switch (type) {
                     case TOPIC ->
                         allows
-                                ? List.of("*", "*", "u", "u/*", "u*", "u/0", "v", "v*", "t", "m")
-                                : List.of("u", "u/0", "u/1", "u/*", "v", "v.dead-letters", "t", "t/1", "m/1");
+                                ? List.of("*", "*", "u", "u/*", "u*", "u/0", "v", "v*", "t", "t/*")
+                                : List.of("u", "u/0", "u/1", "u/*", "v", "v.dead-letters", "t", "t/0", "t/1");
                     case GROUP -> List.of("*", "g", "h");
                     case TRANSACTIONAL_ID -> List.of("*", "stream-1", "stream-*");
                     case CLUSTER -> List.of(Acl.CLUSTER);
@@ -198,7 +206,12 @@ final class AccessAdmin {
             case 0 -> rewriteFile(random);
             case 1, 2 -> changePassword(random);
             case 3 -> tryWithoutFile(random);
-            default -> changeAcls(random, Stream.generate(() -> anyAcl(random)).limit(random.nextInt(6)).toList());
+            default ->
+                changeAcls(
+                        random,
+                        Stream.generate(() -> anyAcl(random))
+                                .limit(random.nextInt(6))
+                                .toList());
         }
     }
 
@@ -228,9 +241,11 @@ final class AccessAdmin {
     /** Allows something on a topic, and denies it on one of its partitions. */
     void contradict(RandomGenerator random, String log) throws Exception {
         String operation = Scene.pick(random, List.of("ALL", "READ"));
-        changeAcls(random, List.of(
-                Acl.of("User:*", Acl.ANY_HOST, "ALLOW", operation, "TOPIC", "LITERAL", Scene.nameOf(log)),
-                Acl.of("User:" + WITH_TOKEN, Acl.ANY_HOST, "DENY", operation, "TOPIC", "LITERAL", log)));
+        changeAcls(
+                random,
+                List.of(
+                        Acl.of("User:*", Acl.ANY_HOST, "ALLOW", operation, "TOPIC", "LITERAL", Scene.nameOf(log)),
+                        Acl.of("User:" + WITH_TOKEN, Acl.ANY_HOST, "DENY", operation, "TOPIC", "LITERAL", log)));
     }
 
     private void changeAcls(RandomGenerator random, List<Acl> added) throws Exception {

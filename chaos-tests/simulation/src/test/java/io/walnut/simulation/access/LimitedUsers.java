@@ -96,9 +96,11 @@ public final class LimitedUsers implements Activity {
         if (random.nextInt(3) == 0) {
             admin.client.start(random, admin::change);
         }
+        // Random rules refuse most calls for several reasons at once.
+        AccessAdmin.InstalledFile file = random.nextBoolean() ? admin.file(random) : admin.allButOneVerb(random);
         for (int left = 8; left > 0; left--) {
             owner.awaitEarlierCalls();
-            make(random, admin.file(random), random.nextInt(7) == 0 ? kafka.any(random) : service.any(random));
+            make(random, file, random.nextInt(7) == 0 ? kafka.any(random) : service.any(random));
         }
         if (random.nextInt(4) == 0) {
             fillGap(random);

@@ -27,7 +27,6 @@ import io.walnut.simulation.access.Rights.Verdict;
 import io.walnut.simulation.model.ModelDeletions;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.WrittenRecord;
-import io.walnut.simulation.topic.GrowingMap;
 import io.walnut.simulation.topic.ModelTopic;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.logs.LogInfo;
@@ -379,7 +378,7 @@ record ServiceAttempts(Scene scene) {
 
     private Attempt reading(RandomGenerator random) {
         String log = anyLog(random);
-        String name = Scene.pick(random, List.of(TOPIC, Scene.TOPIC, GrowingMap.TOPIC, log));
+        String name = Scene.pick(random, List.of(TOPIC, Scene.TOPIC, log));
         String id = "stream-" + (1 + random.nextInt(2));
         Function<Rights, Verdict> reads = rights -> rights.on(Effect.READ, log);
         Function<Rights, Verdict> describes = rights -> rights.on(Effect.DESCRIBE, log);

@@ -165,12 +165,14 @@ final class BatchSender {
                         || !scene.model.promises.copies(before).isEmpty(),
                 "no batch overtakes an earlier one",
                 () -> record + " precedes " + before);
-        long forgottenMs = scene.scheduler.millis() - KafkaClients.idleTime(scene).toMillis();
+        long forgottenMs =
+                scene.scheduler.millis() - KafkaClients.idleTime(scene).toMillis();
         for (ModelRecord copy : scene.model.promises.copies(record.payload)) {
             check(
                     !copy.log.equals(record.log)
                             || (transactionalId == null
-                                    && (copy.appendedMs <= forgottenMs + scene.model.clocks.slackSince(copy.appendedIndex)
+                                    && (copy.appendedMs
+                                                    <= forgottenMs + scene.model.clocks.slackSince(copy.appendedIndex)
                                             || record.log.producers.evicted.contains(producer.producerId()))),
                     "a record is stored once",
                     () -> record + " repeats " + copy);
@@ -193,7 +195,13 @@ final class BatchSender {
                 RecordBatch.NO_PARTITION_LEADER_EPOCH,
                 transactionalId != null,
                 records.stream()
-                        .map(record -> new SimpleRecord(record.eventMs(), bytes(record.key()), bytes(record.value()), record.headers().stream().map(header -> new RecordHeader(header.name(), header.value())).toArray(RecordHeader[]::new)))
+                        .map(record -> new SimpleRecord(
+                                record.eventMs(),
+                                bytes(record.key()),
+                                bytes(record.value()),
+                                record.headers().stream()
+                                        .map(header -> new RecordHeader(header.name(), header.value()))
+                                        .toArray(RecordHeader[]::new)))
                         .toArray(SimpleRecord[]::new));
         TopicPartition partition = BrokerConnections.partitionOf(log);
         var data = new ProduceRequestData()

@@ -61,7 +61,9 @@ public final class KafkaClients implements Activity {
 
     @Override
     public List<LogAction> operations() {
-        return List.of(streams.getFirst().client.on((random, _) -> streams.getFirst().end(random, true)), streams.getFirst().client.on((random, _) -> streams.getFirst().end(random, false)));
+        return List.of(
+                streams.getFirst().client.on((random, _) -> streams.getFirst().end(random, true)),
+                streams.getFirst().client.on((random, _) -> streams.getFirst().end(random, false)));
     }
 
     /** Writes, ends its transaction, or does both in turn. Now and then it runs many transactions in a row. */

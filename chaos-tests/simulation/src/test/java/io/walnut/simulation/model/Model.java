@@ -161,7 +161,9 @@ public final class Model {
 
     /** Returns the logs that exist, or that can be undeleted. */
     public List<ModelLog> keptLogs() {
-        return logs.values().stream().filter(log -> log.exists() || log.recoverable).toList();
+        return logs.values().stream()
+                .filter(log -> log.exists() || log.recoverable)
+                .toList();
     }
 
     public Set<Trait> traits(ModelLog log) {
@@ -413,6 +415,9 @@ public final class Model {
             case Command.SkipOffsets skip -> {
                 log(skip.logId()).moveEnd(skip.toOffset());
                 log(skip.logId()).writerEpoch = skip.newEpoch();
+                if (skip.newEpoch() < skip.expectedEpoch()) {
+                    log(skip.logId()).unfencedIndex = index;
+                }
                 topics.imported(log(skip.logId()));
             }
             case Command.InitTransactions init -> transactions.init(init, ((Result.Initialized) result).producer());

@@ -12,7 +12,6 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.BiPredicate;
 import java.util.stream.IntStream;
 
 /** The deletions that can be undone. See docs/operate/recovery.md. */
@@ -46,7 +45,11 @@ public final class ModelDeletions {
 
     /** Returns the logs that an undelete would bring back together with this one. */
     List<ModelLog> togetherWith(ModelLog log) {
-        return byId.values().stream().map(Deleted::logs).filter(logs -> logs.contains(log)).findAny().orElse(List.of());
+        return byId.values().stream()
+                .map(Deleted::logs)
+                .filter(logs -> logs.contains(log))
+                .findAny()
+                .orElse(List.of());
     }
 
     void delete(List<ModelLog> logs, Command.SoftDelete delete) {
@@ -103,7 +106,9 @@ public final class ModelDeletions {
                 long ageMs =
                         model.nowMs + model.clocks.slackSince(logs.getFirst().deletedIndex) - logs.getFirst().deletedMs;
                 logs.getFirst().purgeWasDue = mayPurge.test(
-                        ageMs, logs.stream().flatMap(ModelLog::live).anyMatch(ModelRecord::isArchived), logs.getFirst().deletedIndex);
+                        ageMs,
+                        logs.stream().flatMap(ModelLog::live).anyMatch(ModelRecord::isArchived),
+                        logs.getFirst().deletedIndex);
                 check(
                         purgedByHand.contains(logs.getFirst()) || logs.getFirst().purgeWasDue,
                         "a deletion can be undone for the stated time",

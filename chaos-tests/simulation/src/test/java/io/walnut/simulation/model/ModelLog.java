@@ -6,12 +6,10 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import java.time.Duration;
 import java.util.EnumMap;
-import java.util.EnumSet;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
@@ -35,6 +33,9 @@ public final class ModelLog {
 
     /** The last entry that changed the settings. */
     public long alteredIndex;
+
+    /** The last entry with which an import has given up its writer epoch, or -1. */
+    public long unfencedIndex = -1;
 
     long lagRaisedMs = Long.MIN_VALUE;
 

@@ -88,7 +88,9 @@ public final class ModelTransactions {
 
     /** Returns the ids of the logs in which the open transaction of a transactional id has records. */
     Stream<Long> logsOf(String name) {
-        return Stream.ofNullable(byName.get(name)).flatMap(id -> id.records.stream()).map(record -> record.log.id);
+        return Stream.ofNullable(byName.get(name))
+                .flatMap(id -> id.records.stream())
+                .map(record -> record.log.id);
     }
 
     int epochOf(long producerId) {

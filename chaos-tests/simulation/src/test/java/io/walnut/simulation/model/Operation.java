@@ -49,7 +49,8 @@ public enum Operation {
     /** Returns what a command is about to do, and to which logs. Has no default, so that a new command cannot be left out. */
     static Map<Operation, List<ModelLog>> of(Command command, Model model) {
         return switch (command) {
-            case Command.Append append -> APPEND.byId(model, append.items().stream().map(Command.AppendItem::logId));
+            case Command.Append append ->
+                APPEND.byId(model, append.items().stream().map(Command.AppendItem::logId));
             case Command.Transaction all ->
                 all.settlements().isEmpty()
                         ? ATOMIC_APPEND.byId(model, all.items().stream().map(Command.AppendItem::logId))
@@ -77,13 +78,16 @@ public enum Operation {
             case Command.DeleteSeries delete -> DELETION.of(model, delete.series());
             case Command.SoftDelete delete -> DELETION.of(model, delete.series());
             case Command.Expire expire -> RETENTION.byId(model, expire.logIds().stream());
-            case Command.Retain retain -> RETENTION.byId(model, retain.logs().stream().map(Command.Retain.Due::logId));
+            case Command.Retain retain ->
+                RETENTION.byId(model, retain.logs().stream().map(Command.Retain.Due::logId));
             case Command.Compact compact -> COMPACTION.byId(model, Stream.of(compact.logId()));
             case Command.Supersede marks -> COMPACTION.byId(model, Stream.of(marks.logId()));
-            case Command.Archive archive -> ARCHIVING.byId(model, archive.extents().stream().map(Extent::logId));
+            case Command.Archive archive ->
+                ARCHIVING.byId(model, archive.extents().stream().map(Extent::logId));
             case Command.Undelete undelete -> UNDELETE.byId(model, Stream.of(undelete.id()));
             case Command.Purge purge -> PURGE.byId(model, purge.ids().stream());
-            case Command.EndTransaction end -> (end.commit() ? COMMIT : ABORT).byId(model, model.transactions.logsOf(end.id()));
+            case Command.EndTransaction end ->
+                (end.commit() ? COMMIT : ABORT).byId(model, model.transactions.logsOf(end.id()));
             case Command.InitTransactions init -> ABORT.byId(model, model.transactions.logsOf(init.id()));
             case Command.Upgrade _ -> Map.of(UPGRADE, model.keptLogs());
             case Command.Rewind _ -> Map.of(REWIND, model.keptLogs());
@@ -107,7 +111,8 @@ public enum Operation {
     private static Map<Operation, List<ModelLog>> of(QueueRequest request, Model model) {
         return switch (request) {
             case QueueRequest.Take take -> TAKE.byId(model, Stream.of(take.logId()));
-            case QueueRequest.Settle settle -> SETTLEMENT.byId(model, settle.settlements().stream().map(Settlement::logId));
+            case QueueRequest.Settle settle ->
+                SETTLEMENT.byId(model, settle.settlements().stream().map(Settlement::logId));
             case QueueRequest.Configure configure -> CHANGE_OF_QUEUE.byId(model, Stream.of(configure.logId()));
             case QueueRequest.Reset reset -> CHANGE_OF_QUEUE.byId(model, Stream.of(reset.logId()));
             case QueueRequest.RenewLocks renew -> ELECTION.byId(model, Stream.of(renew.logId()));

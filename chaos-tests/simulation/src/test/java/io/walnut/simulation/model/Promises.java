@@ -4,6 +4,7 @@ import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.simulation.BrokenRule;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -71,7 +72,7 @@ public final class Promises {
                         .map(record -> record.payload)
                         .toList()
                         .equals(batch))
-                .reduce((_, later) -> later)
+                .max(Comparator.comparingLong(log -> log.namedIndex))
                 .orElseThrow(() -> new BrokenRule(
                         "an acknowledged record is at its offset", batch + " is not at " + offset + " of " + name));
     }

@@ -58,7 +58,8 @@ public enum Trait {
             case SEAL -> log.sealed;
             case GAP -> log.live().count() < log.end - log.start;
             case ARCHIVED_RECORD -> log.archivedEnd > log.start;
-            case CONTRADICTING_ACLS -> hasAcl(model, "ALLOW", log.name.replaceFirst("/\\d+$", "")) && hasAcl(model, "DENY", log.name);
+            case CONTRADICTING_ACLS ->
+                hasAcl(model, "ALLOW", log.name.replaceFirst("/\\d+$", "")) && hasAcl(model, "DENY", log.name);
             case REUSED_NAME -> model.named(log.name).count() > 1;
             case EARLIER_UNDELETE -> !log.absences.isEmpty();
             case DELETED -> log.recoverable;

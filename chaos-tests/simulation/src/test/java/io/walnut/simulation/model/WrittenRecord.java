@@ -110,7 +110,13 @@ public record WrittenRecord(String key, String value, long eventMs, long timeToL
     /** Returns whether the key, the value, the headers and some more bytes exceed a limit, of which 0 means none. */
     public boolean exceeds(long limitBytes, int moreBytes) {
         return limitBytes > 0
-                && (key == null ? 0 : key.length()) + (value == null ? 0 : value.length()) + headers().stream().mapToInt(header -> header.name().length() + header.value().length).sum() + moreBytes > limitBytes;
+                && (key == null ? 0 : key.length())
+                                + (value == null ? 0 : value.length())
+                                + headers().stream()
+                                        .mapToInt(header -> header.name().length() + header.value().length)
+                                        .sum()
+                                + moreBytes
+                        > limitBytes;
     }
 
     /** Returns a job with a due time. Its value repeats the header, so that the model needs no headers. */

@@ -32,7 +32,7 @@ public final class Mutate {
             "io.walnut.cli.backup");
 
     /** Together, these take about a minute in a process that has warmed up. */
-    private static final int PRODUCT_SEEDS = Integer.getInteger("walnut.product-seeds", 30);
+    private static final int PRODUCT_SEEDS = Integer.getInteger("walnut.product-seeds", 100);
 
     private static final int REPAIR_SEEDS = 10;
     private static final int JOBS =

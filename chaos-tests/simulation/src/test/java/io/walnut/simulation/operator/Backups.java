@@ -71,11 +71,11 @@ public final class Backups implements Activity {
     @Override
     public List<LogAction> operations() {
         return List.of((random, log) -> {
- if (create(random, anyNode(random), false, false).isPresent()) {
- restores.restoreLog(log, false);
- restore(random);
- }
- });
+            if (create(random, anyNode(random), false, false).isPresent()) {
+                restores.restoreLog(log, false);
+                restore(random);
+            }
+        });
     }
 
     private SimulatedNode anyNode(RandomGenerator random) {

@@ -103,14 +103,21 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
                 throw e; // the caller knows whether it has damaged the backup
             }
             // "The command stops at lost records." The caller has read only one partition.
-            check(whole && String.valueOf(e.getMessage()).contains("--skip-lost") && mayHaveLostRecords(topic), RULE, e::toString);
+            check(
+                    whole && String.valueOf(e.getMessage()).contains("--skip-lost") && mayHaveLostRecords(topic),
+                    RULE,
+                    e::toString);
         }
     }
 
     private boolean mayHaveLostRecords(KnownTopic topic) {
         return IntStream.range(0, topic.partitions())
-                .mapToObj(number -> expected.expected.logs().describe(topic.partition(number)).orElseThrow())
-                .anyMatch(log -> LongStream.range(log.startOffset(), log.endOffset()).anyMatch(offset -> losses.explain(log.id(), offset)));
+                .mapToObj(number -> expected.expected
+                        .logs()
+                        .describe(topic.partition(number))
+                        .orElseThrow())
+                .anyMatch(log -> LongStream.range(log.startOffset(), log.endOffset())
+                        .anyMatch(offset -> losses.explain(log.id(), offset)));
     }
 
     /** Returns false if the run was interrupted, after so many calls. */

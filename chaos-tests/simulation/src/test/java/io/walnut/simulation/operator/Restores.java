@@ -124,7 +124,8 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
                 () -> "it ends at index " + index);
         var successor = new Successor(scene, member, index);
         Optional.ofNullable(backups.traits.get(index))
-                .ifPresent(logs -> logs.values().forEach(traits -> scene.model.situations.arose(Operation.RESTORE, traits)));
+                .ifPresent(logs ->
+                        logs.values().forEach(traits -> scene.model.situations.arose(Operation.RESTORE, traits)));
         boolean whole = successor.verify("a restore equals the model", new DirectoryObjectStore(tier), losses);
         if (!allowIncomplete) {
             List<String> needed =
@@ -225,7 +226,8 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
                 new RestoredCopy(scene, expected, index, losses).restoreAndCompare(log, copy);
             }
             scene.model.situations.arose(
-                    Operation.RESTORE_LOG, backups.traits.getOrDefault(found, Map.of()).getOrDefault(log, Set.of()));
+                    Operation.RESTORE_LOG,
+                    backups.traits.getOrDefault(found, Map.of()).getOrDefault(log, Set.of()));
         });
     }
 

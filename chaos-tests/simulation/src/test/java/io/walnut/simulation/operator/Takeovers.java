@@ -66,9 +66,7 @@ public record Takeovers(Scene scene, Successor.Handover handover) implements Act
         Takeover takeover = command(standby.options);
         run(takeover.steps());
         var successor = new Successor(
-                scene,
-                MemberDirectory.options(takeover.outcome().group(), standby.options.directory()),
-                last);
+                scene, MemberDirectory.options(takeover.outcome().group(), standby.options.directory()), last);
         if (last == scene.model.index()) {
             scene.model.arose(Operation.TAKEOVER);
         }

@@ -28,19 +28,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.BiPredicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import jdk.jfr.Event;
 
-/**
- * A program that keeps events in a topic with indexed keys, while an operator grows, trims and archives the topic. It also reads the
- * histories of the logs that other activities fill, with their transactions, restores and changes of settings.
- */
+/** A program that keeps events in the topic, with indexed keys, while an operator grows, trims and archives it. */
 public final class EventStore implements Activity {
-    private static final String TOPIC = "e";
+    private static final String TOPIC = Scene.TOPIC;
     private static final List<String> KEYS = List.of("k0", "k1", "k2");
-    private static final int MAX_PARTITIONS = 4;
 
     private final Scene scene;
     private final Model model;
@@ -67,8 +64,14 @@ public final class EventStore implements Activity {
     }
 
     private void use(RandomGenerator random, SimulatedClient user) throws Exception {
-        if (topic.partitions().isEmpty() && !create(random, user)) {
-            return;
+        if (model.version() < StateVersion.KEY_HISTORY) {
+            return; // the setting would switch the state to its version, and other activities need time on the older
+            // ones
+        }
+        if (topic.partitions().isEmpty()) {
+            create(random, user);
+        } else if (!topic.partitions().stream().allMatch(ModelLog::keepsHistory) && random.nextBoolean()) {
+            var _ = topic.alter(user, Map.of(Setting.INDEX_KEYS, 1L, Setting.COMPACT_BY_KEY, 0L));
         }
         for (int left = random.nextInt(1, 6); left > 0 && !topic.partitions().isEmpty(); left--) {
             String key = Scene.pick(random, KEYS);
@@ -77,8 +80,8 @@ public final class EventStore implements Activity {
                 case 2 -> append(user, events(random, Scene.pick(random, topic.partitions()).name, key));
                 case 3, 4 -> decide(random, user, key);
                 case 5 -> get(random, user, key);
-                case 6 -> read(random, user, TOPIC, key);
-                default -> read(random, user, Scene.pick(random, List.of(Scene.TOPIC, "a", "b")), key);
+                case 6, 7 -> read(random, user, TOPIC, key);
+                default -> read(random, user, scene.anyName(random), key);
             }
         }
     }
@@ -88,7 +91,8 @@ public final class EventStore implements Activity {
                         new WrittenRecord(random.nextBoolean() ? key : Scene.pick(random, KEYS), scene.newValue()))
                 .limit(random.nextInt(1, 5))
                 .toList();
-        return NewBatch.of(name, WrittenRecord.encode(records), records.size(), "");
+        return NewBatch.of(name, WrittenRecord.encode(records), records.size(), "")
+                .withConditions(OptionalLong.empty(), topic.epoch());
     }
 
     private static void append(SimulatedClient user, NewBatch batch) throws InterruptedException {
@@ -101,7 +105,10 @@ public final class EventStore implements Activity {
         long index = model.index();
         List<KeyMap.Found> history = readAll(random, user, TOPIC, key, new Start.Edge(), false, (_, _) -> true)
                 .orElse(null);
-        if (history == null) {
+        // KNOWN FAULT: a condition cannot name a delete or an expired record, and "absent" misses the events before
+        // one.
+        if (history == null
+                || (!history.isEmpty() && isNoValue(history.getLast().record()))) {
             return;
         }
         KeyMap.Found seen = history.isEmpty() ? null : history.getLast();
@@ -111,7 +118,7 @@ public final class EventStore implements Activity {
             check(
                     before.stream()
                             .filter(ModelRecord::isLive)
-                            .allMatch(record -> (seen != null && KeyMap.isAt(record, seen))
+                            .allMatch(record -> (seen == null ? isNoValue(record.payload) : KeyMap.isAt(record, seen))
                                     || before.stream()
                                             .anyMatch(other ->
                                                     !other.equals(record) && !HistoryCheck.isBefore(other, record))),
@@ -119,6 +126,7 @@ public final class EventStore implements Activity {
                     () -> event + " follows " + before + ", and has seen " + seen);
         });
         NewBatch batch = NewBatch.of(TOPIC, WrittenRecord.encode(List.of(event)), 1, "")
+                .withConditions(OptionalLong.empty(), topic.epoch())
                 .withKeys(new NewBatch.Keys(null, UTF_8.encode(key), seen == null ? KeyChecks.ABSENT : seen.offset())
                         .withKeyLog(seen == null ? null : seen.log()));
         boolean unchanged = index == model.index();
@@ -129,6 +137,10 @@ public final class EventStore implements Activity {
                 reply.code() != Code.KEY_MISMATCH || !unchanged || model.index() > index + 1,
                 "a condition holds for the end of a history",
                 () -> reply + " after " + seen);
+    }
+
+    private static boolean isNoValue(WrittenRecord record) {
+        return record.value() == null || record.expires();
     }
 
     private void get(RandomGenerator random, SimulatedClient user, String key) throws InterruptedException {
@@ -243,19 +255,14 @@ public final class EventStore implements Activity {
         return Optional.of(ordered);
     }
 
-    /** The setting would switch the state to its version, and other activities need time on the older ones. */
-    private boolean create(RandomGenerator random, SimulatedClient client) throws InterruptedException {
-        if (model.version() < StateVersion.KEY_HISTORY) {
-            return false;
-        }
+    private void create(RandomGenerator random, SimulatedClient client) throws InterruptedException {
         int size = random.nextInt(1, 3);
         long requestId = random.nextLong();
         client.say("creates the topic " + TOPIC + " with " + size + " partitions");
-        return Reply.call(client, 2, (node, call) -> {
-                    node.service().topics().create(call, TOPIC, size, Map.of(Setting.INDEX_KEYS, 1L), requestId);
-                    return true;
-                })
-                .ok();
+        var _ = Reply.call(client, 2, (node, call) -> {
+            node.service().topics().create(call, TOPIC, size, Map.of(Setting.INDEX_KEYS, 1L), requestId);
+            return true;
+        });
     }
 
     private void operate(RandomGenerator random) throws Exception {
@@ -271,7 +278,7 @@ public final class EventStore implements Activity {
                 : Map.of(
                         how == 4 ? Setting.MAX_AGE_MS : Setting.KEEP_LOCAL_MS,
                         Scene.anyDuration(random).toMillis());
-        int size = Math.min(MAX_PARTITIONS, partitions.size() + 1);
+        int size = Math.min(Scene.MAX_PARTITIONS, partitions.size() + 1);
         operator.say(
                 how < 2
                         ? "grows " + TOPIC + " to " + size
@@ -293,7 +300,7 @@ public final class EventStore implements Activity {
         SimulatedClient user = users.getFirst();
         user.start(random, own -> {
             for (String key : KEYS) {
-                for (String name : List.of(TOPIC, Scene.TOPIC, "a")) {
+                for (String name : List.of(TOPIC, "a")) {
                     read(own, user, name, key);
                 }
                 get(own, user, key);

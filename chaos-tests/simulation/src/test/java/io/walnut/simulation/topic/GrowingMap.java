@@ -40,9 +40,8 @@ import org.apache.kafka.common.utils.Utils;
  * partitions. See docs/develop/partitions.md and docs/develop/keys.md.
  */
 public final class GrowingMap implements Activity {
-    public static final String TOPIC = "m";
+    private static final String TOPIC = Scene.TOPIC;
     private static final List<String> KEYS = List.of("ann", "bob", "eve");
-    private static final int MAX_PARTITIONS = 5;
 
     private final Scene scene;
     private final Model model;
@@ -68,14 +67,23 @@ public final class GrowingMap implements Activity {
         ModelLog partitionZero;
         long beganIndex;
         long beganMs;
+
+        /** The shortest {@code --idempotency-window} that may have applied. */
+        long windowMs;
+
         long acknowledgedIndex = ModelRecord.NEVER;
 
         /** Whether an attempt has used the idempotency key for each partition instead of the whole topic. */
         boolean perPartition;
     }
 
-    /** All these partitions have been fenced. */
-    private record Fence(long epoch, List<ModelLog> partitions, long index) {}
+    /** All these partitions have been fenced since the entry with this index. */
+    private record Fence(long epoch, List<ModelLog> partitions, long index) {
+        /** A simulated import uses an epoch that writers use too, and removes it at its end. */
+        boolean holds() {
+            return partitions.getFirst().exists() && partitions.stream().allMatch(log -> log.unfencedIndex <= index);
+        }
+    }
 
     public GrowingMap(Scene scene) {
         this.scene = scene;
@@ -95,20 +103,25 @@ public final class GrowingMap implements Activity {
     }
 
     private void use(RandomGenerator random) throws Exception {
-        if (topic.partitions().isEmpty() && !create(random, user)) {
+        // A topic would switch the state to its version, and other activities need time on the older ones.
+        if (model.version() < StateVersion.SERIES) {
             return;
         }
-        for (int left = 1 + random.nextInt(4); left > 0 && !topic.partitions().isEmpty(); left--) {
+        if (topic.partitions().isEmpty() ? !create(random, user) : !isMap() && !compactByKey()) {
+            return;
+        }
+        for (int left = 1 + random.nextInt(4); left > 0 && isMap(); left--) {
             TopicWriter writer = Scene.pick(random, writers);
             String key = Scene.pick(random, KEYS);
-            switch (random.nextInt(18)) {
+            switch (random.nextInt(19)) {
                 case 0, 1, 2, 3, 4 ->
-                    write(random, writer, mayAddId(random, writer, Append.of(newRecords(random), epoch())));
+                    write(random, writer, mayAddId(random, writer, Append.of(newRecords(random), topic.epoch())));
                 case 5, 6 -> repeat(random, writer);
                 case 7, 8, 9 -> compareAndSet(random, writer, key);
                 case 10 -> appendAtEnd(random, writer, key);
                 case 11 -> appendInOldEpoch(random, writer, key);
-                case 17 -> write(random, writer, Append.of(List.of(put(key)), epoch() + 1));
+                case 17 -> write(random, writer, Append.of(List.of(put(key)), topic.epoch() + 1));
+                case 18 -> awaitExpiry(random, writer, key);
                 case 12 -> putElsewhere(random, key);
                 case 13, 14 -> writeAcrossGrowth(random, key);
                 case 15 -> appendWithVagueCondition(random, writer, key);
@@ -122,6 +135,15 @@ public final class GrowingMap implements Activity {
             java.close();
             released.close();
         }
+    }
+
+    private boolean isMap() {
+        return !topic.partitions().isEmpty() && topic.partitions().stream().allMatch(ModelLog::isCompacted);
+    }
+
+    private boolean compactByKey() throws InterruptedException {
+        return topic.alter(
+                user, Map.of(Setting.COMPACT_BY_KEY, 1L, Setting.KEEP_LOCAL_MS, 0L, Setting.KEEP_LOCAL_BYTES, 0L));
     }
 
     private void get(RandomGenerator random, TopicWriter writer, String key) throws InterruptedException {
@@ -164,13 +186,6 @@ public final class GrowingMap implements Activity {
         return new WrittenRecord(key, value, lastEventMs, timeToLiveMs);
     }
 
-    private long epoch() {
-        return topic.partitions().stream()
-                .mapToLong(log -> log.writerEpoch)
-                .max()
-                .orElse(0);
-    }
-
     private Append mayAddId(RandomGenerator random, TopicWriter writer, Append append) {
         boolean likeWebHook = writer instanceof ServiceWriter
                 && append.conditionKey() == null
@@ -190,6 +205,7 @@ public final class GrowingMap implements Activity {
         first.partitionZero = topic.partitions().getFirst();
         first.beganIndex = model.index();
         first.beganMs = scene.scheduler.millis();
+        first.windowMs = windowMs();
         first.perPartition = !isWhole(writer);
         if (append.id() != null) {
             repeatable.add(first);
@@ -205,8 +221,9 @@ public final class GrowingMap implements Activity {
         judged.ifPresent(reply -> {
             if (reply.ok()) {
                 first.acknowledgedIndex = model.index();
+                first.windowMs = Math.min(first.windowMs, windowMs());
                 if (fencesAll && append.epoch() > 0 && first.partitionZero.exists()) {
-                    fence = new Fence(append.epoch(), topic.partitions(), model.index());
+                    fence = new Fence(append.epoch(), topic.partitions(), first.beganIndex);
                 }
                 requireStored(append, reply.value());
                 requireRouted(append, topic.sizesSince(knownIndex));
@@ -231,20 +248,27 @@ public final class GrowingMap implements Activity {
         return judged.filter(reply -> !reply.inDoubt());
     }
 
-    /** The reply is empty if a fault has caused an error, if the topic was deleted, or if a newer epoch has begun meanwhile. */
+    /** The reply is empty if a fault has caused an error, if the topic was deleted, sealed or altered, or if a newer epoch has begun meanwhile. */
     private Optional<Reply<List<Stored>>> send(RandomGenerator random, TopicWriter writer, Append append)
             throws InterruptedException {
         long knownIndex = writer.knowsIndex();
-        long epoch = epoch();
+        long beganIndex = model.index();
+        long epoch = topic.epoch();
         user.say("appends " + append + " through " + writer);
         Reply<List<Stored>> reply = writer.append(random, append);
         user.say("gets " + (reply.ok() ? reply.value() : reply.code()));
         check(!scene.calm || reply.isFinal(), "old clients work after a quiet week", reply::toString);
         boolean sameTopic = topic.partitionsAt(knownIndex).stream()
                 .findFirst()
-                .filter(ModelLog::exists)
+                .filter(first -> first.exists() && first.namedIndex <= knownIndex)
                 .isPresent();
-        if (!reply.isFinal() || !sameTopic || (reply.code() == Code.FENCED && epoch() > epoch)) {
+        if (!reply.isFinal() || !sameTopic || (reply.code() == Code.FENCED && topic.epoch() > epoch)) {
+            return Optional.empty();
+        }
+        if ((reply.code() == Code.LOG_SEALED && topic.partitions().stream().anyMatch(log -> log.sealed))
+                || (reply.code() == Code.INVALID_ARGUMENT
+                        && topic.partitions().stream()
+                                .anyMatch(log -> !log.isCompacted() || log.alteredIndex > beganIndex))) {
             return Optional.empty();
         }
         check(reply.code() != Code.FENCED || append.epoch() < epoch, "each error has a reason", reply::toString);
@@ -285,15 +309,24 @@ public final class GrowingMap implements Activity {
         return topic.partition(Utils.toPositive(Utils.murmur2(key.getBytes(UTF_8))) % size);
     }
 
+    private void awaitExpiry(RandomGenerator random, TopicWriter writer, String key) throws InterruptedException {
+        write(random, writer, Append.of(List.of(record(key, scene.newValue(), 300)), topic.epoch()));
+        get(random, writer, key);
+        user.environment.sleep(Duration.ofMillis(400));
+        get(random, writer, key);
+    }
+
     /** The Java client goes on with the number of partitions that it has cached. */
     private void writeAcrossGrowth(RandomGenerator random, String key) throws InterruptedException {
-        write(random, java, Append.of(List.of(put(key)), epoch()));
+        write(random, java, Append.of(List.of(put(key)), topic.epoch()));
         grow(random, user);
-        write(random, writers.getLast(), Append.of(List.of(put(key)), epoch()));
+        write(random, writers.getLast(), Append.of(List.of(put(key)), topic.epoch()));
         write(
                 random,
                 java,
-                Append.of(List.of(random.nextBoolean() ? put(key) : record(key, null, BatchWriter.FOR_EVER)), epoch()));
+                Append.of(
+                        List.of(random.nextBoolean() ? put(key) : record(key, null, BatchWriter.FOR_EVER)),
+                        topic.epoch()));
     }
 
     /** As librdkafka does, with its other partitioner. */
@@ -301,7 +334,7 @@ public final class GrowingMap implements Activity {
         ModelLog log = Scene.pick(random, topic.partitions());
         WrittenRecord record = put(key);
         NewBatch batch = NewBatch.of(log.name, WrittenRecord.encode(List.of(record)), 1, "")
-                .withConditions(OptionalLong.empty(), epoch());
+                .withConditions(OptionalLong.empty(), topic.epoch());
         user.say("appends " + record + " to " + log.name);
         var _ = Reply.call(
                 user,
@@ -311,10 +344,20 @@ public final class GrowingMap implements Activity {
 
     // ---- Idempotency keys
 
+    private long windowMs() {
+        return topic.partitions().stream()
+                .mapToLong(log -> log.settingOrDay(Setting.IDEMPOTENCY_WINDOW_MS))
+                .min()
+                .orElse(0);
+    }
+
     private boolean isInWindow(FirstAttempt first) {
+        if (first.acknowledgedIndex == ModelRecord.NEVER) {
+            first.windowMs = Math.min(first.windowMs, windowMs());
+        }
         return first.partitionZero.exists()
                 && scene.scheduler.millis() + model.clocks.slackSince(first.beganIndex)
-                        < first.beganMs + Duration.ofDays(1).toMillis();
+                        < first.beganMs + first.windowMs;
     }
 
     private void requireFirstCopy(FirstAttempt first, ModelRecord copy) {
@@ -369,7 +412,7 @@ public final class GrowingMap implements Activity {
                         .toList();
         long before = countCopies(records);
         Reply<List<Stored>> reply =
-                send(random, writer, first.append.with(records, epoch())).orElse(null);
+                send(random, writer, first.append.with(records, topic.epoch())).orElse(null);
         if (!same
                 && first.perPartition
                 && !first.append.anyRecords()
@@ -400,7 +443,7 @@ public final class GrowingMap implements Activity {
 
     private void repeatAfterGrowth(RandomGenerator random, TopicWriter writer) throws InterruptedException {
         repeatable.clear();
-        write(random, writer, Append.of(newRecords(random), epoch()).withId(scene.newValue(), false));
+        write(random, writer, Append.of(newRecords(random), topic.epoch()).withId(scene.newValue(), false));
         grow(random, user);
         repeat(random, Scene.pick(random, writers));
     }
@@ -423,7 +466,7 @@ public final class GrowingMap implements Activity {
         Append append = mayAddId(
                 random,
                 writer,
-                Append.of(records, epoch())
+                Append.of(records, topic.epoch())
                         .ifKeyAt(key, namesLog ? expected.log() : null, expected == null ? -1 : expected.offset()));
         long index = model.index();
         long beganMs = scene.scheduler.millis();
@@ -442,7 +485,8 @@ public final class GrowingMap implements Activity {
         }
         boolean holds = expected == null ? !wasPresent : wasPresent && KeyMap.isAt(last, expected);
         boolean sameOffset = expected != null && wasPresent && last.offset == expected.offset();
-        // KNOWN FAULT: an offset alone does not tell the partitions apart. The leader refuses it once for each caller, and then lets it overwrite a value.
+        // KNOWN FAULT: an offset alone does not tell the partitions apart. The leader refuses it once for each caller,
+        // and then lets it overwrite a value.
         boolean ambiguous = !namesLog && spread;
         boolean refusedBefore = last != null
                 && (reply.code() == Code.KEY_MISMATCH
@@ -489,10 +533,13 @@ public final class GrowingMap implements Activity {
         int size = topic.partitions().size();
         ModelLog log = model.find(home(key, size)).orElseThrow();
         long end = log.end;
+        if (log.stableOffset() < end) {
+            return; // the model judges expected offsets behind an open transaction
+        }
         long expected = end + (random.nextInt(3) == 0 ? 1 : 0);
         String second = random.nextInt(3) == 0 ? Scene.pick(random, KEYS) : key;
         List<WrittenRecord> records = key.equals(second) ? List.of(put(key)) : List.of(put(key), put(second));
-        write(random, writer, Append.of(records, epoch()).ifEndsAt(expected))
+        write(random, writer, Append.of(records, topic.epoch()).ifEndsAt(expected))
                 .filter(reply ->
                         topic.sizesSince(knownIndex).size() == 1 && log.end == end + (reply.ok() ? records.size() : 0))
                 .ifPresent(reply -> check(
@@ -508,7 +555,7 @@ public final class GrowingMap implements Activity {
     private void appendWithVagueCondition(RandomGenerator random, TopicWriter writer, String key)
             throws InterruptedException {
         long knownIndex = writer.knowsIndex();
-        Append append = Append.of(List.of(put(null)), epoch());
+        Append append = Append.of(List.of(put(null)), topic.epoch());
         boolean whole = isWhole(writer);
         boolean onKey = random.nextBoolean();
         write(random, writer, onKey ? append.ifKeyAt(key, null, -1) : append.ifEndsAt(0))
@@ -521,19 +568,19 @@ public final class GrowingMap implements Activity {
     }
 
     private void appendInOldEpoch(RandomGenerator random, TopicWriter writer, String key) throws InterruptedException {
-        if (fence == null || !fence.partitions.getFirst().exists() || random.nextBoolean()) {
-            fence(user, topic.partitions(), epoch() + 1);
+        if (fence == null || !fence.holds() || random.nextBoolean()) {
+            fence(user, topic.partitions(), topic.epoch() + 1);
             if (random.nextBoolean()) {
                 grow(random, user); // the next append in the new epoch would fence a new partition, too
             }
         }
         Fence known = fence;
-        if (known != null && known.partitions.getFirst().exists()) {
+        if (known != null && known.holds()) {
             WrittenRecord record = put(key);
             model.promises.whenAppended(
                     record,
                     copy -> check(
-                            !known.partitions.getFirst().exists()
+                            !known.holds()
                                     || (Math.min(copy.log.createdIndex, known.index) < model.storedTopicsIndex
                                             && !known.partitions.contains(copy.log)),
                             "a fenced writer stays out of the topic",
@@ -551,7 +598,7 @@ public final class GrowingMap implements Activity {
         }
         switch (random.nextInt(13)) {
             case 10, 11, 12 -> removeRecords(random, partitions);
-            case 0, 1 -> fence(operator, partitions, epoch() + 1);
+            case 0, 1 -> fence(operator, partitions, topic.epoch() + 1);
             case 2, 3, 4 -> grow(random, operator);
             default -> {
                 operator.say("compacts the topic " + TOPIC);
@@ -587,11 +634,7 @@ public final class GrowingMap implements Activity {
         });
     }
 
-    /** A topic would switch the state to its version, and other activities need time on the older ones. */
     private boolean create(RandomGenerator random, SimulatedClient client) throws InterruptedException {
-        if (model.version() < StateVersion.SERIES) {
-            return false;
-        }
         int size = 1 + random.nextInt(2);
         var settings =
                 Map.of(Setting.COMPACT_BY_KEY, 1L, Setting.KEEP_DELETES_MS, Scene.pick(random, List.of(1L, 2000L, 0L)));
@@ -608,13 +651,13 @@ public final class GrowingMap implements Activity {
     private void grow(RandomGenerator random, SimulatedClient client) throws InterruptedException {
         List<ModelLog> partitions = topic.partitions();
         int size = partitions.size() + 1 + random.nextInt(4) / 3;
-        if (size > MAX_PARTITIONS && random.nextInt(3) == 0) {
+        if (size > Scene.MAX_PARTITIONS && random.nextInt(3) == 0) {
             client.say("deletes the topic " + TOPIC);
             var _ = Reply.call(client, 1, (node, call) -> {
                 node.service().topics().deletePartitions(call, TOPIC, partitions.getFirst().id);
                 return true;
             });
-        } else if (size <= MAX_PARTITIONS) {
+        } else if (size <= Scene.MAX_PARTITIONS) {
             client.say("grows the topic " + TOPIC + " to " + size + " partitions");
             var _ = Reply.call(client, 2, (node, call) -> {
                 node.service().topics().grow(call, TopicName.of(TOPIC), size);
@@ -624,6 +667,7 @@ public final class GrowingMap implements Activity {
     }
 
     private void fence(SimulatedClient client, List<ModelLog> partitions, long epoch) throws InterruptedException {
+        long beganIndex = model.index();
         if (model.topics.areStored() && epoch % 2 == 0) {
             client.say("fences the topic " + TOPIC + " with epoch " + epoch);
             var name = new TopicName(TOPIC, true, partitions.getFirst().id);
@@ -632,7 +676,7 @@ public final class GrowingMap implements Activity {
                         return true;
                     })
                     .ok()) {
-                fence = new Fence(epoch, partitions, model.index());
+                fence = new Fence(epoch, partitions, beganIndex);
             }
             return;
         }
@@ -643,18 +687,19 @@ public final class GrowingMap implements Activity {
                 return;
             }
         }
-        fence = partitions.equals(topic.partitions()) ? new Fence(epoch, partitions, model.index()) : fence;
+        fence = partitions.equals(topic.partitions()) ? new Fence(epoch, partitions, beganIndex) : fence;
     }
 
     /** By now, compactions have removed the deletes, which were the only records that hid an older value. */
     @Override
     public void afterQuietWeek(RandomGenerator random) {
         user.start(random, own -> {
-            if (!topic.partitions().isEmpty()) {
+            if (isMap()) {
                 for (String key : KEYS) {
                     get(own, Scene.pick(own, writers), key);
                 }
-                write(own, java, Append.of(newRecords(own), epoch()));
+                write(own, java, Append.of(newRecords(own), topic.epoch()));
+                awaitExpiry(own, java, KEYS.getFirst());
             }
             java.close();
             released.close();

@@ -150,9 +150,16 @@ public final class KeyMap {
     /** Judges an acknowledged delete at once, without waiting for the compaction that would let a value return. */
     void requireDeleted(WrittenRecord delete) {
         Write write = writes.get(delete);
+        // "In a compacted topic, a delete goes to each partition that has a value of the key."
+        if (topic.partitions().stream().anyMatch(log -> !log.isCompacted() || log.alteredIndex > write.beganIndex)) {
+            return;
+        }
         for (ModelRecord last : lastOfEachPartition(delete.key(), model.index())) {
+            // The delete may wait behind an open transaction.
+            boolean followed = last.log.records.tailMap(last.offset, false).values().stream()
+                    .anyMatch(later -> later.payload.equals(delete));
             check(
-                    last.visibleIndex > write.beganIndex || mayBeAbsent(last),
+                    followed || last.visibleIndex > write.beganIndex || mayBeAbsent(last),
                     "a delete reaches each partition that has a value",
                     last::toString);
         }

@@ -1,12 +1,18 @@
 package io.walnut.simulation.topic;
 
+import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.log.WebHook;
 import io.walnut.simulation.cluster.ScriptedGroup;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.workload.Reply;
+import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.command.Command;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -47,6 +53,21 @@ public record ModelTopic(ScriptedGroup group, String name) {
     /** Returns the log of this name, or else the partitions. */
     public List<ModelLog> logs() {
         return group.model.find(name).map(List::of).orElseGet(this::partitions);
+    }
+
+    /** Returns the highest writer epoch of the partitions. */
+    long epoch() {
+        return partitions().stream().mapToLong(log -> log.writerEpoch).max().orElse(0);
+    }
+
+    /** Returns whether a client has changed the settings of all partitions. */
+    boolean alter(SimulatedClient client, Map<Setting, Long> settings) throws InterruptedException {
+        client.say("alters " + name + " to " + settings);
+        return Reply.call(client, 2, (node, call) -> {
+                    node.service().topics().alter(call, TopicName.of(name), settings, WebHook.NONE);
+                    return true;
+                })
+                .ok();
     }
 
     /** Returns each number of partitions that the topic has had since an index. */

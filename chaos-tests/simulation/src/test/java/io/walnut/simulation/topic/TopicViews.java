@@ -46,8 +46,7 @@ import java.util.stream.Stream;
 
 /** Describes and lists topics, cursors and groups. An answer must equal the model, unless an entry was committed during the call. */
 public final class TopicViews implements Activity {
-    private static final List<String> NAMES =
-            List.of(Scene.TOPIC, Scene.TOPIC, GrowingMap.TOPIC, TopicChanges.NAME, "a");
+    private static final List<String> NAMES = List.of(Scene.TOPIC, Scene.TOPIC, TopicChanges.NAME, "a");
     private static final Consistency NOW = Consistency.LINEARIZABLE;
 
     /** "Every interface then reports the setting that keeps the fewest records." */
@@ -279,7 +278,7 @@ public final class TopicViews implements Activity {
 
     private void list(RandomGenerator random, SimulatedNode node) throws InterruptedException {
         String prefix = Scene.pick(random, List.of("", "", Scene.TOPIC, Scene.TOPIC + "/"));
-        String contains = Scene.pick(random, List.of("", "", "M", "a"));
+        String contains = Scene.pick(random, List.of("", "", "T", "a"));
         int limit = random.nextInt(4);
         List<TopicSummary> found = ask(node, () -> true, (running, call) -> {
                     List<TopicSummary> all = new ArrayList<>();

@@ -66,12 +66,21 @@ public final class Administration implements Activity {
 
     @Override
     public List<LogAction> preparations() {
-        return List.of(admin.on((random, log) -> alter(admin.describe(log), Map.of(Setting.MAX_RECORDS, random.nextLong(4, 40)))));
+        return List.of(admin.on(
+                (random, log) -> alter(admin.describe(log), Map.of(Setting.MAX_RECORDS, random.nextLong(4, 40)))));
     }
 
     @Override
     public List<LogAction> operations() {
-        return List.of(admin.on(this::alter), admin.on(this::trim), admin.on(this::compact), admin.on(this::sealOrFence), admin.on(this::replace), admin.on(this::importRecords), admin.on((random, _) -> changeTopic(random)), admin.on((random, _) -> upgrade(random)));
+        return List.of(
+                admin.on(this::alter),
+                admin.on(this::trim),
+                admin.on(this::compact),
+                admin.on(this::sealOrFence),
+                admin.on(this::replace),
+                admin.on(this::importRecords),
+                admin.on((random, _) -> changeTopic(random)),
+                admin.on((random, _) -> upgrade(random)));
     }
 
     /** Returns a task that changes a log, mostly so that it keeps more records. */
@@ -262,7 +271,10 @@ public final class Administration implements Activity {
         return ageMs >= keepMs
                 || (hasArchived && eraseWithin.isPositive())
                 || scene.heapWasShortIndex >= deletedIndex
-                || scene.troubles.explain(Code.STORAGE_FULL, scene.scheduler.nanoTimeAt(scene.group.entry(deletedIndex).timeMs()));
+                || scene.troubles.explain(
+                        Code.STORAGE_FULL,
+                        scene.scheduler.nanoTimeAt(
+                                scene.group.entry(deletedIndex).timeMs()));
     }
 
     /** Sometimes purges instead. It leaves the logs of other activities alone, because those rely on their deletions. */
@@ -273,7 +285,10 @@ public final class Administration implements Activity {
         if (all.isEmpty()) {
             return;
         }
-        ModelDeletions.Deleted deleted = random.nextInt(4) > 0 ? Collections.max(all, Comparator.comparingLong(each -> each.logs().getFirst().deletedIndex)) : Scene.pick(random, all);
+        ModelDeletions.Deleted deleted = random.nextInt(4) > 0
+                ? Collections.max(
+                        all, Comparator.comparingLong(each -> each.logs().getFirst().deletedIndex))
+                : Scene.pick(random, all);
         ModelLog first = deleted.logs().getFirst();
         boolean purges = random.nextInt(6) == 0;
         admin.say((purges ? "purges " : "brings back ") + deleted.name() + " with the id " + first.id);
@@ -312,14 +327,15 @@ public final class Administration implements Activity {
     }
 
     private void changeTopic(RandomGenerator random) throws Exception {
-        var series =
-                new LogSeries(Scene.TOPIC, admin.describe(Scene.TOPIC + "/0").id(), 2);
+        long firstId = admin.describe(Scene.TOPIC + "/0").id();
+        var series = new LogSeries(
+                Scene.TOPIC, firstId, Math.clamp(scene.model.logsOf(Scene.TOPIC).size(), 1, Scene.MAX_PARTITIONS - 1));
         Map<Setting, Long> changes = settings(random, scene.model.version(), random.nextInt(3));
         admin.say(changes.isEmpty() ? "adds a partition" : "alters the topic to " + changes);
         admin.call((node, call) -> {
             LogCatalog catalog = node.service().catalog();
             if (changes.isEmpty()) {
-                catalog.grow(call, series, 3);
+                catalog.grow(call, series, series.count() + 1);
             } else {
                 catalog.configure(
                         call,

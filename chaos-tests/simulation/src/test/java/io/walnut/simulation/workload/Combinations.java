@@ -34,7 +34,14 @@ public record Combinations(Scene scene, Administration administration, List<Acti
             run(administration.deletion(), random, log);
         }
         for (int left = random.nextInt(1, 4); left > 0; left--) {
-            run(Scene.pick(random, others.stream().flatMap(each -> each.operations().stream()).toList()), random, log);
+            run(
+                    Scene.pick(
+                            random,
+                            others.stream()
+                                    .flatMap(each -> each.operations().stream())
+                                    .toList()),
+                    random,
+                    log);
         }
         if (deletes) {
             run(administration.undeletion(), random, log);
@@ -43,7 +50,8 @@ public record Combinations(Scene scene, Administration administration, List<Acti
 
     private void run(LogAction action, RandomGenerator random, String log) throws Exception {
         if (!scene.group.isClosed()) { // a restore or a takeover may have moved the run to another cluster
-            List<SimulatedClient> idle = scene.clients.stream().filter(client -> !client.busy).toList();
+            List<SimulatedClient> idle =
+                    scene.clients.stream().filter(client -> !client.busy).toList();
             action.run(random, log);
             scene.troubles.look();
             scene.scheduler.runUntil(() -> idle.stream().noneMatch(client -> client.busy), PATIENCE);

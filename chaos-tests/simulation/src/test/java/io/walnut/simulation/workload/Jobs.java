@@ -71,7 +71,9 @@ public final class Jobs implements Activity {
 
     @Override
     public List<LogAction> operations() {
-        return List.of(consumers.getFirst().on((random, log) -> consume(random, consumers.getFirst(), Scene.nameOf(log))), operator.on((random, log) -> configure(random, operator, Scene.nameOf(log))));
+        return List.of(
+                consumers.getFirst().on((random, log) -> consume(random, consumers.getFirst(), Scene.nameOf(log))),
+                operator.on((random, log) -> configure(random, operator, Scene.nameOf(log))));
     }
 
     private void operate(RandomGenerator random) throws Exception {
@@ -117,7 +119,8 @@ public final class Jobs implements Activity {
             configure(random, operator, Scene.nameOf(log));
         }
         schedule(random, log);
-        var demand = new JobOperations.Demand(2, JobOperations.MAX_BYTES, Settlement.DEFAULT_DURATION, random.nextLong());
+        var demand =
+                new JobOperations.Demand(2, JobOperations.MAX_BYTES, Settlement.DEFAULT_DURATION, random.nextLong());
         var _ = take(operator, Scene.nameOf(log), demand, Duration.ZERO);
     }
 

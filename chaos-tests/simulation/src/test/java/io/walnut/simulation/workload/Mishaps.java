@@ -30,9 +30,9 @@ public record Mishaps(Scene scene) implements Activity {
     @Override
     public List<LogAction> operations() {
         return List.of((random, _) -> elect(random), (random, _) -> {
- takeSnapshot(random);
- crash(random);
- });
+            takeSnapshot(random);
+            crash(random);
+        });
     }
 
     private SimulatedNode victim(RandomGenerator random) {

@@ -81,7 +81,8 @@ public final class Reading implements Activity {
         var expected = new ReadCheck(model, freshness.entitled);
         var scan = new Scan(expected, from, maxRecords);
         scan.limitsBytes = maxBytes > 0;
-        scan.filter = record -> key == null || (byPrefix ? record.key() != null : key.equals(record.key()));
+        scan.filter = record -> key == null
+                || (byPrefix ? record.key() != null && record.key().startsWith("k") : key.equals(record.key()));
         boolean stopsAtGaps = !acceptsGaps && key == null;
         List<ModelLog> before = model.named(log)
                 .filter(each -> each.deletedIndex > freshness.entitled)
@@ -294,7 +295,7 @@ public final class Reading implements Activity {
                                     .isPresent();
                 }),
                 "a get agrees with a scan",
-                () -> at.id + " finds " + key + " of " + name + " at " + found.map(RecordPage.Run::baseOffset));
+                () -> at.id + " finds " + key + " of " + name + " at " + found.map(RecordPage.Run::baseOffset) + "; its newest record is " + model.find(name).flatMap(log -> log.newest(key, model.index())));
     }
 
     private void search(RandomGenerator random) throws Exception {

@@ -70,7 +70,8 @@ public final class Recipes implements Activity {
 
     @Override
     public List<LogAction> preparations() {
-        return List.of(workers.getFirst().on((_, log) -> lease(workers.getFirst(), workers.getFirst().describe(log), 30_000, Command.NO_EPOCH)));
+        return List.of(workers.getFirst()
+                .on((_, log) -> lease(workers.getFirst(), workers.getFirst().describe(log), 30_000, Command.NO_EPOCH)));
     }
 
     @Override

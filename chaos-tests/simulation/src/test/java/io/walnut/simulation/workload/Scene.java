@@ -20,6 +20,7 @@ import java.util.random.RandomGenerator;
 public final class Scene {
     public static final String TOPIC = "t";
 
+    public static final int MAX_PARTITIONS = 5;
     public static final List<String> LOGS = List.of("a", "b", "t/0", "t/1");
     private static final List<Duration> DURATIONS = List.of(
             Duration.ofSeconds(2),
@@ -51,7 +52,6 @@ public final class Scene {
 
     /** The last entry after which a node's state had 80 % of the heap that it may use. */
     long heapWasShortIndex = -1;
-
 
     private final List<String> targets;
     private final long firstIndex;

@@ -50,10 +50,12 @@ public final class SoleOwner {
             client.environment.sleep(Duration.ofMillis(
                     5)); // usually enough to commit a command that was proposed in spite of the refusal
         }
-        // "Permissions" in docs/develop/queues.md: "If a permission is revoked during the call, an empty dead-letter log can remain."
+        // "Permissions" in docs/develop/queues.md: "If a permission is revoked during the call, an empty dead-letter
+        // log can remain."
         boolean revoked = reply.code() == ServiceException.Code.PERMISSION_DENIED
                 && !scene.model.accessAt(beganIndex).equals(scene.model.accessAt(scene.model.index()));
-        String after = state(log -> revoked && log.createdIndex > beganIndex && log.name.endsWith(".dead-letters") && log.end == 0);
+        String after = state(
+                log -> revoked && log.createdIndex > beganIndex && log.name.endsWith(".dead-letters") && log.end == 0);
         check(
                 inDoubt || reply.ok() || after.equals(before),
                 "a refused call changes nothing",

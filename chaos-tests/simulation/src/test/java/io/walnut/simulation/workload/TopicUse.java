@@ -20,7 +20,6 @@ import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.ReadCheck;
 import io.walnut.simulation.model.WrittenRecord;
-import io.walnut.simulation.topic.GrowingMap;
 import io.walnut.simulation.topic.KeyMap;
 import io.walnut.simulation.topic.ModelTopic;
 import io.walnut.wal.logs.command.KeyChecks;
@@ -72,7 +71,7 @@ public final class TopicUse implements Activity {
                 .withKeys(new NewBatch.Keys(repeats ? scene.newValue() : null, null, KeyChecks.ABSENT));
         client.say("appends " + records + " to the topic" + (repeats ? " with an idempotency key" : ""));
         Reasons reasons = scene.reasons().logOrTopic(Scene.TOPIC);
-        for (int number = 0; number < 3; number++) { // a record may go to any partition
+        for (int number = 0; number < Scene.MAX_PARTITIONS; number++) { // a record may go to any partition
             reasons.possibly(scene.reasonsToRefuse(Scene.TOPIC + "/" + number, records), Code.LOG_NOT_FOUND);
         }
         List<TopicRouter.Appended> parts = client.call(
@@ -118,7 +117,7 @@ public final class TopicUse implements Activity {
 
     /** Reads a topic to its end, from its start or from where the last read has stopped, and may then wait for more. */
     private void read(RandomGenerator random) throws Exception {
-        String name = Scene.pick(random, List.of(Scene.TOPIC, GrowingMap.TOPIC));
+        String name = Scene.TOPIC;
         var topic = new ModelTopic(scene.group, name);
         String resumed = random.nextBoolean() ? positions.remove(name) : null;
         Duration wait = Duration.ofMillis(random.nextInt(3) == 0 ? random.nextLong(3000) : 0);

@@ -61,7 +61,9 @@ public final class Writing implements Activity {
 
     @Override
     public List<LogAction> operations() {
-        return List.of(writer.on((random, log) -> produce(random, log, scene.newRecords(random, log))), writer.on((random, _) -> appendAtomically(random)));
+        return List.of(
+                writer.on((random, log) -> produce(random, log, scene.newRecords(random, log))),
+                writer.on((random, _) -> appendAtomically(random)));
     }
 
     /** Returns a task that appends to a log. */
