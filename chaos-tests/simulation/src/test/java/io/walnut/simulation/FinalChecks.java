@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -41,6 +42,7 @@ final class FinalChecks {
             // Caches with a limit.
             "BatchCommands.unpacked",
             "BackupMarks.marks",
+            "IndexDirectory.open",
             "KeyIndex.tails",
             "RangeCache",
             "RateLimiter.accounts",
@@ -142,6 +144,9 @@ final class FinalChecks {
                 indexFiles.stream().allMatch(name -> needed.contains(name.replace(".copy", ""))),
                 "the files of deleted logs go",
                 () -> node.id + " has " + indexFiles + ", and needs " + needed);
+        for (Path file : openFiles(node.keyDirectory().getParent())) {
+            check(Files.exists(file), "nothing leaks", () -> node.id + " keeps " + file.getFileName() + " open");
+        }
     }
 
     private static List<String> names(Path directory) throws IOException {
@@ -153,19 +158,24 @@ final class FinalChecks {
         }
     }
 
-    /** Checks nothing on a system that does not list the open files of a process. */
     static void afterStop(Path directory) throws IOException {
+        List<Path> open = openFiles(directory);
+        check(
+                open.isEmpty(),
+                "a stopped node has no open file",
+                () -> String.valueOf(open.getFirst().getFileName()));
+    }
+
+    /** Returns none on a system that does not list the open files of a process. */
+    private static List<Path> openFiles(Path directory) throws IOException {
+        List<Path> open = new ArrayList<>();
         for (String descriptor : names(OPEN_FILES)) {
-            Path file;
             try {
-                file = Files.readSymbolicLink(OPEN_FILES.resolve(descriptor));
+                open.add(Files.readSymbolicLink(OPEN_FILES.resolve(descriptor)));
             } catch (NoSuchFileException e) {
-                continue; // the descriptor of the listing itself
+                // the descriptor of the listing itself
             }
-            check(
-                    !file.startsWith(directory),
-                    "a stopped node has no open file",
-                    () -> String.valueOf(file.getFileName()));
         }
+        return open.stream().filter(file -> file.startsWith(directory)).toList();
     }
 }
