@@ -142,14 +142,14 @@ class EarlierFaultsTest {
     void aSkipBeforeTheUpgradeIsFinalizedRulesOutARollback() throws Exception {
         walnut.createLog("fatal");
         cluster.stop();
-        String bug = FailingEntryTest.bugAsJvmOption(directory);
+        String bug = FailingEntries.bugAsJvmOption(directory);
         cluster.start("n1", Map.of("JAVA_TOOL_OPTIONS", bug));
         try (Walnut sender = LogContent.connect(cluster)) {
             var _ = sender.appendAsync("fatal", record("x"));
             Await.await("the node has ended", LocalCluster.START_TIMEOUT, () -> !cluster.running("n1"));
         }
 
-        String entry = FailingEntryTest.entryInLastWords(cluster.node("n1"));
+        String entry = FailingEntries.entryInLastWords(cluster.node("n1"));
         cluster.start("n1", Map.of("JAVA_TOOL_OPTIONS", bug, "WALNUT_RAFT_SKIP_ENTRY", entry));
         cluster.awaitReady(LocalCluster.START_TIMEOUT);
 
@@ -166,11 +166,11 @@ class EarlierFaultsTest {
         walnut.createLog("fatal");
         walnut.append("fatal", record("acknowledged"));
         cluster.kill("n1");
-        String bug = FailingEntryTest.bugAsJvmOption(directory);
+        String bug = FailingEntries.bugAsJvmOption(directory);
         cluster.start("n1", Map.of("JAVA_TOOL_OPTIONS", bug));
         Await.await("the node has ended", LocalCluster.START_TIMEOUT, () -> !cluster.running("n1"));
 
-        String entry = FailingEntryTest.entryInLastWords(cluster.node("n1"));
+        String entry = FailingEntries.entryInLastWords(cluster.node("n1"));
         cluster.start("n1", Map.of("JAVA_TOOL_OPTIONS", bug, "WALNUT_RAFT_SKIP_ENTRY", entry));
         // The log lacks the commit mark, unless the kill came late. The node gives this reason in both cases.
         Path output = cluster.node("n1").outputFile();

@@ -16,13 +16,13 @@ import java.util.List;
 import java.util.Optional;
 
 /** What a log holds, read by a client of its own, apart from the program that is tested. */
-final class LogContent {
+public final class LogContent {
     private static final Duration DEADLINE = Duration.ofSeconds(60);
 
     private LogContent() {}
 
     /** A client of all nodes that is patient with them. */
-    static Walnut connect(LocalCluster cluster) {
+    public static Walnut connect(LocalCluster cluster) {
         return Walnut.builder()
                 .endpoints(cluster.endpoints())
                 .deadline(DEADLINE)
@@ -53,7 +53,7 @@ final class LogContent {
     }
 
     /** Every record from where the log begins to its end, as text. */
-    static List<String> of(Walnut walnut, String log) {
+    public static List<String> of(Walnut walnut, String log) {
         var records = new ArrayList<String>();
         try (LogReader reader = walnut.read(log, walnut.describe(log).startOffset())) {
             for (StoredRecord record : reader) {

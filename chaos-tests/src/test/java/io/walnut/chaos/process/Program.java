@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /** The program {@code walnut} as a user runs it: the launcher of the distribution, in a process of its own. */
-final class Program {
+public final class Program {
     private static final Duration LIMIT = Duration.ofSeconds(90);
     private static final String STACK_TRACE = "(?ms).*(^\\s+at [\\w.$/]+\\(|^Caused by: |Exception in thread).*";
 
@@ -31,9 +31,9 @@ final class Program {
     }
 
     /** How a run ended. */
-    record Ended(String line, int exitCode, String out, String err) {
+    public record Ended(String line, int exitCode, String out, String err) {
         /** Ended as it should have, and without a stack trace. */
-        Ended expect(int expectedCode) {
+        public Ended expect(int expectedCode) {
             assertThat(exitCode)
                     .as("%s\nstdout: %s\nstderr: %s", line, out, err)
                     .isEqualTo(expectedCode);
@@ -42,7 +42,7 @@ final class Program {
         }
 
         /** Every one of these is in what it said on standard error. */
-        Ended says(String... words) {
+        public Ended says(String... words) {
             assertThat(err).as(line).contains(words);
             return this;
         }
@@ -63,7 +63,7 @@ final class Program {
         return start(arguments, Map.of());
     }
 
-    static Program start(List<String> arguments, Map<String, String> variables) throws IOException {
+    public static Program start(List<String> arguments, Map<String, String> variables) throws IOException {
         var command = new ArrayList<String>();
         // A build that was started in the background ignores SIGINT, and what it starts would inherit that.
         command.addAll(List.of("env", "--default-signal=INT"));
@@ -102,7 +102,7 @@ final class Program {
         assertThat(code).as("kill -" + name).isZero();
     }
 
-    Ended await(Duration limit) throws IOException, InterruptedException {
+    public Ended await(Duration limit) throws IOException, InterruptedException {
         try {
             if (!process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS)) {
                 throw new AssertionError(line + " has not ended within " + limit.toSeconds() + " s; so far on stdout: "
