@@ -295,7 +295,8 @@ public final class Reading implements Activity {
                                     .isPresent();
                 }),
                 "a get agrees with a scan",
-                () -> at.id + " finds " + key + " of " + name + " at " + found.map(RecordPage.Run::baseOffset) + "; its newest record is " + model.find(name).flatMap(log -> log.newest(key, model.index())));
+                () -> at.id + " finds " + key + " of " + name + " at " + found.map(RecordPage.Run::baseOffset)
+                        + "; its newest record is " + model.find(name).flatMap(log -> log.newest(key, model.index())));
     }
 
     private void search(RandomGenerator random) throws Exception {
