@@ -1,12 +1,9 @@
 package io.walnut.simulation;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.raft.simulation.RaftSimulation;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.PrintStream;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,7 +11,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
-import org.jboss.byteman.check.RuleCheck;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,21 +29,6 @@ class RaftBugsTest {
                     .sorted()
                     .toList();
         }
-    }
-
-    /** Byteman silently plants nothing if a rule no longer fits the code. */
-    @Tag("full")
-    @ParameterizedTest
-    @MethodSource("bugs")
-    void theRulesOfABugFitTheCode(Path bug) {
-        var output = new ByteArrayOutputStream();
-        var check = new RuleCheck();
-        check.setPrintStream(new PrintStream(output, true, UTF_8));
-        assertThat(check.addRuleFile(bug.toString())).isTrue();
-        check.checkRules();
-        assertThat(check.getResult().hasError() || check.getResult().hasWarning())
-                .as(output.toString(UTF_8))
-                .isFalse();
     }
 
     @Tag("slow")

@@ -4,7 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.PrintStream;
+import java.nio.file.Path;
+import java.util.stream.Stream;
 import org.jboss.byteman.check.RuleCheck;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -13,14 +16,18 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Byteman silently plants nothing if a rule no longer fits the code. */
 @Tag("full")
 class SimulatedBugsFitTest {
+    static Stream<Path> bugs() throws IOException {
+        return Stream.concat(
+                SimulatedBugsTest.bugs().stream().map(SimulatedBugsTest.BUGS::resolve), RaftBugsTest.bugs().stream());
+    }
+
     @ParameterizedTest
-    @MethodSource("io.walnut.simulation.SimulatedBugsTest#bugs")
-    void theRulesOfABugFitTheCode(String bug) {
+    @MethodSource("bugs")
+    void theRulesOfABugFitTheCode(Path bug) {
         var output = new ByteArrayOutputStream();
         var check = new RuleCheck();
         check.setPrintStream(new PrintStream(output, true, UTF_8));
-        assertThat(check.addRuleFile(SimulatedBugsTest.BUGS.resolve(bug).toString()))
-                .isTrue();
+        assertThat(check.addRuleFile(bug.toString())).isTrue();
         check.checkRules();
 
         assertThat(check.getResult().hasError() || check.getResult().hasWarning())

@@ -20,7 +20,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("slow")
 class SimulatedBugsTest {
     static final Path BUGS = Path.of("src/test/resources/bugs");
-    /** Most bugs show within ten seeds, and the rarest in about one of forty. */
     private static final int MINUTES = 8;
 
     private static final String BREAKS = "# breaks:";
