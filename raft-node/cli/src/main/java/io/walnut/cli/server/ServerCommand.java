@@ -1,10 +1,7 @@
 package io.walnut.cli.server;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.LoggerContext;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.filter.Filter;
-import ch.qos.logback.core.spi.FilterReply;
+import io.walnut.cli.logging.LastLine;
 import io.walnut.node.Node;
 import io.walnut.node.StartException;
 import io.walnut.node.config.ConfigException;
@@ -176,27 +173,12 @@ public final class ServerCommand implements Callable<Integer> {
         }
     }
 
-    private static void silenceOtherThreads() {
-        Thread last = Thread.currentThread();
-        if (LoggerFactory.getILoggerFactory() instanceof LoggerContext context) {
-            var filter = new Filter<ILoggingEvent>() {
-                @Override
-                public FilterReply decide(ILoggingEvent event) {
-                    return Thread.currentThread().equals(last) ? FilterReply.NEUTRAL : FilterReply.DENY;
-                }
-            };
-            context.getLogger(Logger.ROOT_LOGGER_NAME)
-                    .iteratorForAppenders()
-                    .forEachRemaining(appender -> appender.addFilter(filter));
-        }
-    }
-
     /**
      * Ends the process at once, without closing anything. A log that cannot be written must not be touched again, and everything
      * acknowledged is durable.
      */
     private static void fail(Throwable cause) {
-        silenceOtherThreads(); // the member has logged the stack trace, and the last line is for the operator
+        LastLine.reserve(); // the member has logged the stack trace, and the last line is for the operator
         LOG.error("the node has failed; ending the process: {}", Objects.requireNonNullElse(cause.getMessage(), cause));
         Runtime.getRuntime().halt(EXIT_FAILED);
     }
