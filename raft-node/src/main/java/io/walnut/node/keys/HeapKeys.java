@@ -90,15 +90,16 @@ final class HeapKeys {
         });
     }
 
-    KeyFile write(Path directory, LogInfo log) throws IOException {
+    KeyFile.Entries sorted() {
         Iterator<KeyFile.Entry> sorted = newest.keySet().stream()
                 .flatMap(key -> offsets(key).mapToObj(offset -> new KeyFile.Entry(key, offset)))
                 .sorted()
                 .iterator();
-        return KeyFile.write(
-                directory,
-                new KeyFile.Range(log.id(), log.createdMs(), fromOffset, toOffset, lastAppendMs),
-                history,
-                () -> sorted.hasNext() ? sorted.next() : null);
+        return () -> sorted.hasNext() ? sorted.next() : null;
+    }
+
+    KeyFile write(Path directory, LogInfo log) throws IOException {
+        var range = new KeyFile.Range(log.id(), log.createdMs(), fromOffset, toOffset, lastAppendMs);
+        return KeyFile.write(directory, range, history, sorted());
     }
 }

@@ -40,6 +40,9 @@ record KeyFile(Path directory, Range range, boolean history, long entries) {
     /** Hashes are evenly distributed, so a search rarely needs more guesses. It then continues by bisection. */
     private static final int INTERPOLATIONS = 5;
 
+    /** Follows the last block of a file that is known to have all its keys. Earlier releases neither write nor read it. */
+    private static final String COMPLETE_MARK = "WKY2";
+
     private static final Pattern NAME =
             Pattern.compile(String.join("-", Collections.nCopies(6, "(\\d{1,18})")) + "\\.(keys|history)");
 
@@ -116,6 +119,7 @@ record KeyFile(Path directory, Range range, boolean history, long entries) {
                 block.putInt(CHECKSUM_POSITION, checksum(range, number, block));
                 out.write(bytes);
             }
+            out.write(COMPLETE_MARK.getBytes(StandardCharsets.US_ASCII));
             out.flush();
             if (count >= SYNCED_ENTRIES) {
                 channel.force(false);
@@ -144,9 +148,33 @@ record KeyFile(Path directory, Range range, boolean history, long entries) {
         return directory.resolve(range.name() + "-" + entries + (history ? ".history" : ".keys"));
     }
 
+    /** Returns whether this release has written the file, or a {@link KeyFileCheck} has found it complete. */
+    boolean isMarkedComplete() throws IOException {
+        try (FileChannel channel = channel(StandardOpenOption.READ)) {
+            ByteBuffer mark = ByteBuffer.allocate(COMPLETE_MARK.length());
+            int _ = channel.read(mark, endOfBlocks());
+            return mark.flip().equals(StandardCharsets.US_ASCII.encode(COMPLETE_MARK));
+        }
+    }
+
+    /** Needs no sync, because a file that loses its mark is only checked again. */
+    void markComplete() throws IOException {
+        try (FileChannel channel = channel(StandardOpenOption.WRITE)) {
+            int _ = channel.write(StandardCharsets.US_ASCII.encode(COMPLETE_MARK), endOfBlocks());
+        }
+    }
+
+    private long endOfBlocks() {
+        return Math.ceilDiv(entries, blockEntries()) * BLOCK_BYTES;
+    }
+
     Reader open() throws IOException {
+        return new Reader(channel(StandardOpenOption.READ));
+    }
+
+    private FileChannel channel(StandardOpenOption mode) throws IOException {
         try {
-            return new Reader(FileChannel.open(path()));
+            return FileChannel.open(path(), mode);
         } catch (NoSuchFileException e) {
             throw new DamagedException(this, "is missing");
         }
@@ -171,6 +199,11 @@ record KeyFile(Path directory, Range range, boolean history, long entries) {
         long find(KeyHash key) throws IOException {
             long position = countBefore(new Entry(key, Long.MAX_VALUE)) - 1;
             return position >= 0 && at(position).key.equals(key) ? at(position).offset : KeyChecks.ABSENT;
+        }
+
+        boolean contains(Entry entry) throws IOException {
+            long position = countBefore(entry);
+            return position < entries && at(position).equals(entry);
         }
 
         /** Passes on the offsets of a key that are in a range, for as long as the visitor returns true. */

@@ -9,12 +9,9 @@ import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -24,6 +21,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -55,8 +53,7 @@ final class KeyIndexer implements LogStateMachine.Listener {
     private final AtomicBoolean allChanged = new AtomicBoolean(true);
     private boolean loaded;
 
-    /** The files of an earlier run that have not been compared with their log yet. */
-    private final Map<Long, List<KeyFile>> unchecked = new HashMap<>();
+    private final FoundKeyFiles found;
 
     KeyIndexer(PageReader pages, Path directory, Supplier<CompletableFuture<?>> readBarrier, Environment environment) {
         this.environment = environment;
@@ -64,6 +61,7 @@ final class KeyIndexer implements LogStateMachine.Listener {
         this.pages = pages;
         this.directory = directory;
         this.readBarrier = readBarrier;
+        this.found = new FoundKeyFiles(pages);
     }
 
     List<KeyFile> files(long logId) {
@@ -162,7 +160,15 @@ final class KeyIndexer implements LogStateMachine.Listener {
 
     /** Writes at most one new file, and merges. Returns whether the log needs another turn at once. */
     private boolean update(long logId) throws IOException {
-        adopt(logId);
+        long beginNanos = environment.nanoTime();
+        BooleanSupplier isLate = () -> environment.nanoTime() - beginNanos > TURN_NANOS;
+        if (found.has(logId)) {
+            List<KeyFile> adopted = found.adopt(logId, isLate);
+            if (adopted == null) {
+                return true;
+            }
+            publish(logId, adopted);
+        }
         LiveRecords live = isIndexed(logId) ? LiveRecords.of(pages.state(), logId) : null;
         if (live == null) {
             publish(logId, List.of());
@@ -175,8 +181,7 @@ final class KeyIndexer implements LogStateMachine.Listener {
         boolean more = false;
         if (needsFile(live, endOffset(list), end)) {
             HeapKeys keys = new HeapKeys(endOffset(list), history);
-            long beginNanos = environment.nanoTime();
-            keys.extend(new RecordScan(pages, logId), end, () -> environment.nanoTime() - beginNanos > TURN_NANOS);
+            keys.extend(new RecordScan(pages, logId), end, isLate);
             list.add(keys.write(directory, live.log()));
             publish(logId, list);
             more = keys.toOffset < end;
@@ -231,58 +236,8 @@ final class KeyIndexer implements LogStateMachine.Listener {
         if (!catchUp()) {
             return false;
         }
-        List<KeyFile> found = new ArrayList<>();
-        try (DirectoryStream<Path> paths = Files.newDirectoryStream(directory, "*.{keys,history,tmp}")) {
-            for (Path path : paths) {
-                KeyFile file = KeyFile.parse(directory, path.getFileName().toString());
-                if (file != null) {
-                    found.add(file);
-                } else {
-                    Files.delete(path);
-                }
-            }
-        }
-        // The result of a merge comes before its inputs.
-        found.sort(Comparator.comparingLong((KeyFile file) -> file.range().fromOffset())
-                .thenComparingLong(file -> -file.range().toOffset())
-                .thenComparingLong(KeyFile::entries));
-        found.forEach(file -> unchecked
-                .computeIfAbsent(file.range().logId(), _ -> new ArrayList<>())
-                .add(file));
-        changed.addAll(unchecked.keySet());
+        changed.addAll(found.list(directory));
         return true;
-    }
-
-    /**
-     * Adopts the files of an earlier run that match the log, and deletes the others. This may read the archive, so it runs when the indexer
-     * gets to that log.
-     */
-    private void adopt(long logId) throws IOException {
-        List<KeyFile> found = unchecked.get(logId);
-        if (found == null) {
-            return;
-        }
-        List<KeyFile> list = new ArrayList<>();
-        for (KeyFile file : found) {
-            if (file.range().fromOffset() == endOffset(list) && matchesLog(file.range())) {
-                list.add(file);
-            } else {
-                Files.deleteIfExists(file.path());
-            }
-        }
-        publish(logId, list);
-        unchecked.remove(logId);
-    }
-
-    private boolean matchesLog(KeyFile.Range range) {
-        LiveRecords live = LiveRecords.of(pages.state(), range.logId());
-        if (live == null
-                || live.log().createdMs() != range.createdMs()
-                || live.log().endOffset() < range.toOffset()) {
-            return false;
-        }
-        long later = pages.offsetAt(range.logId(), range.lastAppendMs() + 1).orElse(0L);
-        return live.count(Math.max(later, range.fromOffset()), range.toOffset()) == 0;
     }
 
     private boolean catchUp() {

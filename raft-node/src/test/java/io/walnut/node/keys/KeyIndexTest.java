@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.read.RecordScan;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.ProducerEpoch;
@@ -27,6 +28,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -37,6 +39,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongPredicate;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -46,6 +49,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("full")
@@ -266,6 +270,90 @@ class KeyIndexTest {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource({"false, 20000, 20100", "false, 39999, 40000", "true, 0, 1", "true, 20000, 30000"})
+    void aFileOfAnEarlierReleaseThatLacksKeysIsRebuilt(boolean history, long from, long to) throws Exception {
+        fillTwice(history);
+        writeOldFile(history, offset -> offset < from || offset >= to);
+        int number = (int) (from % 20_000);
+
+        try (KeyIndex index = open()) {
+            check(index, IntStream.of(number, 19_999));
+            if (history) {
+                var search = new KeyIndex.Search(KeyHash.of(ByteBuffer.wrap(key(number))), 0, end(), false, 10);
+                assertThat(index.offsets(1, search, deadline())).containsExactly((long) number, number + 20_000L);
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, 0", "false, 220"})
+    void aCompleteFileOfAnEarlierReleaseIsKeptAndCheckedOnceByItsOverwrittenRecords(boolean history, long mostReads)
+            throws Exception {
+        fillTwice(history);
+        Path file = writeOldFile(history, _ -> true);
+        byte[] old = Files.readAllBytes(file);
+        reads.set(0);
+
+        writeFiles();
+        assertThat(reads.getAndSet(0)).isLessThanOrEqualTo(mostReads);
+        writeFiles();
+
+        assertThat(reads).hasValue(0);
+        assertThat(files()).containsExactly(file);
+        assertThat(Files.readAllBytes(file)).startsWith(old);
+    }
+
+    @Test
+    void theCheckOfAFileGoesOnAfterEachTurnAndPastLostRecords() throws Exception {
+        fillTwice(false);
+        lost.add(logs.batches().locate(1, 5000, 1).getFirst().lsn());
+        for (long last : new long[] {39_999, 39_998}) {
+            Path path = writeOldFile(false, offset -> offset <= last);
+            KeyFile file = Objects.requireNonNull(
+                    KeyFile.parse(directory, path.getFileName().toString()));
+            var check = new KeyFileCheck(file, Objects.requireNonNull(LiveRecords.of(logs, 1)));
+            var calls = new AtomicLong();
+            int turns = 0;
+            KeyFileCheck.Result result;
+            do {
+                result = check.proceed(new RecordScan(pages, 1).skippingLosses(), () -> calls.incrementAndGet() > 999);
+                calls.set(0);
+                turns++;
+            } while (result == KeyFileCheck.Result.UNFINISHED);
+
+            assertThat(turns).isGreaterThan(10);
+            assertThat(result)
+                    .isEqualTo(last == 39_999 ? KeyFileCheck.Result.COMPLETE : KeyFileCheck.Result.LACKS_KEYS);
+        }
+    }
+
+    /** Writes each of 20,000 keys twice. */
+    private void fillTwice(boolean history) {
+        apply(new Command.Upgrade(5));
+        if (history) {
+            apply(new Command.Configure(
+                    nowMs, "a", 1, false, Map.of(Setting.COMPACT_BY_KEY, 0L, Setting.INDEX_KEYS, 1L)));
+        }
+        fill(0, 20_000);
+        fill(0, 20_000);
+    }
+
+    /** Writes the file that release 0.5.0 would have merged after it had seen only some records of {@link #fillTwice}. */
+    private Path writeOldFile(boolean history, LongPredicate seen) throws IOException {
+        Iterator<KeyFile.Entry> entries = LongStream.range(0, 40_000)
+                .filter(seen)
+                .filter(offset -> history || offset >= 20_000 || !seen.test(offset + 20_000))
+                .mapToObj(offset -> new KeyFile.Entry(KeyHash.of(ByteBuffer.wrap(key((int) offset % 20_000))), offset))
+                .sorted()
+                .iterator();
+        var range = new KeyFile.Range(1, logs.logs().describe(1).orElseThrow().createdMs(), 0, 40_000, nowMs);
+        Path file = KeyFile.write(directory, range, history, () -> entries.hasNext() ? entries.next() : null)
+                .path();
+        byte[] bytes = Files.readAllBytes(file);
+        return Files.write(file, Arrays.copyOf(bytes, bytes.length / 4096 * 4096));
+    }
+
     @Test
     void filesOfOtherRecordsWithTheSameOffsetsAreNotUsed() throws Exception {
         fill(0, 40_000);
@@ -283,7 +371,7 @@ class KeyIndexTest {
         writeFiles();
         apply(new Command.Trim("a", 1, 9_900));
         writeFiles();
-        assertThat(files()).singleElement().satisfies(file -> assertThat(file).hasSize(4096));
+        assertThat(files()).singleElement().satisfies(file -> assertThat(file).hasSize(4096 + "WKY2".length()));
         Files.createFile(directory.resolve("1.tmp"));
         apply(new Command.Delete("a", 1));
         writeFiles();
