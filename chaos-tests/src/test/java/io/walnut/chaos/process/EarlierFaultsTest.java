@@ -22,6 +22,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -138,8 +139,9 @@ class EarlierFaultsTest {
         assertThat(LogContent.of(walnut, "orders/2")).startsWith("orders/2");
     }
 
-    @Test
-    void aSkipBeforeTheUpgradeIsFinalizedRulesOutARollback() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aSkipBeforeTheUpgradeIsFinalizedRulesOutARollback(boolean switchIsRefused) throws Exception {
         walnut.createLog("fatal");
         cluster.stop();
         String bug = FailingEntries.bugAsJvmOption(directory);
@@ -150,15 +152,26 @@ class EarlierFaultsTest {
         }
 
         String entry = FailingEntries.entryInLastWords(cluster.node("n1"));
-        cluster.start("n1", Map.of("JAVA_TOOL_OPTIONS", bug, "WALNUT_RAFT_SKIP_ENTRY", entry));
+        var environment = new HashMap<>(Map.of("JAVA_TOOL_OPTIONS", bug, "WALNUT_RAFT_SKIP_ENTRY", entry));
+        if (switchIsRefused) {
+            environment.put("WALNUT_RAFT_REFUSE_COMMANDS", "Upgrade");
+        }
+        cluster.start("n1", environment);
         cluster.awaitReady(LocalCluster.START_TIMEOUT);
 
         assertThat(walnut.describe("fatal").endOffset()).isZero();
-        Await.await(
-                "the upgrade is finalized",
-                () -> InlineProgram.run(List.of("upgrade", "status", "--endpoints", cluster.endpoints()))
-                        .out()
-                        .contains("release 0.6.0 or later"));
+        Await.await("the status says whether the upgrade is finalized", () -> {
+            String status = InlineProgram.run(List.of("upgrade", "status", "--endpoints", cluster.endpoints()))
+                    .out();
+            return status.contains("release 0.6.0 or later")
+                    && status.matches("(?s).*state_version\\W+" + (switchIsRefused ? 5 : 6) + ".*");
+        });
+
+        cluster.kill("n1");
+        versions.startAll();
+        Await.await("the old release has ended", LocalCluster.START_TIMEOUT, () -> !cluster.running("n1"));
+        assertThat(Files.readAllLines(cluster.node("n1").outputFile()).getLast())
+                .contains("the state has version 6");
     }
 
     @Test

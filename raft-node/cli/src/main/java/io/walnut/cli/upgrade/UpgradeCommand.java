@@ -136,7 +136,8 @@ public final class UpgradeCommand implements Runnable {
                 fields.put("finalized", status.getStateVersion() >= status.getLatestVersion());
                 fields.put("state_version", status.getStateVersion());
                 fields.put("latest_version", status.getLatestVersion());
-                fields.put("needs", StateVersion.releases(status.getStateVersion()));
+                fields.put(
+                        "needs", StateVersion.releases(Math.max(status.getStateVersion(), status.getNeededVersion())));
                 fields.put("switch_at", time(status.getSwitchAtMs()));
                 fields.put("postponed_until", time(status.getPostponedUntilMs()));
                 fields.put("obstacle", status.getObstacle().isEmpty() ? null : status.getObstacle());

@@ -35,9 +35,10 @@ final class UpgradeService extends UpgradeServiceGrpc.UpgradeServiceImplBase {
         errors.answer(client, () -> message(finalizer.postpone(Duration.ofMillis(request.getDurationMs()))));
     }
 
-    private static UpgradeStatus message(UpgradeFinalizer.Progress progress) {
+    private UpgradeStatus message(UpgradeFinalizer.Progress progress) {
         return UpgradeStatus.newBuilder()
                 .setStateVersion(progress.inUse())
+                .setNeededVersion(finalizer.neededVersion())
                 .setLatestVersion(progress.latest())
                 .setSwitchAtMs(progress.dueMs().orElse(0))
                 .setPostponedUntilMs(progress.notBeforeMs())

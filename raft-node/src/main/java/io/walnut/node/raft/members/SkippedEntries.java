@@ -2,6 +2,7 @@ package io.walnut.node.raft.members;
 
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.wal.WalRecord;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -46,6 +47,11 @@ public record SkippedEntries(List<Range> ranges) {
     /** Reads a serialized configuration entry, which may be empty. */
     public static SkippedEntries in(ByteBuffer configuration) throws IOException {
         return in(LogEntryProto.parseFrom(configuration.duplicate()));
+    }
+
+    /** Returns the version of the state that a program must support so as not to apply these entries, or 0 if there are none. */
+    public int stateVersion() {
+        return ranges.isEmpty() ? 0 : StateVersion.SKIPPED_ENTRIES;
     }
 
     /** Returns the range that includes an entry. */

@@ -26,6 +26,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.ToIntFunction;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
@@ -97,6 +98,8 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
 
     /** Passes a configuration entry to Ratis. Set when the log is opened. */
     private volatile Consumer<LogEntryProto> onConfiguration = _ -> {};
+
+    private volatile ToIntFunction<LogEntryProto> versionOfConfiguration = _ -> 0;
 
     private WalRaftLog(
             RaftLogSeam.Division division,
@@ -252,7 +255,7 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
                             .setIndex(entry.index())
                             .build());
                 }
-                storeVersionOfUpgrade(entry);
+                storeNeededVersion(entry);
                 visible.append(entry, batch, staged);
             }
             return flushed.whenDurable(entries.getLast().index());
@@ -269,25 +272,44 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
         }
     }
 
-    /** Releases up to 0.3.0 would skip a switch of the state, so they must be locked out before its entry reaches the disk. */
-    private void storeVersionOfUpgrade(Entry entry) throws WalStorageFullException {
-        long version = entry.size() > MAX_UPGRADE_ENTRY_BYTES
+    /** Locks out the releases that would misread an entry, before that entry reaches the disk. */
+    private void storeNeededVersion(Entry entry) throws WalStorageFullException {
+        try {
+            long version = neededVersion(entry);
+            if (version >= StateVersion.OLDER_RELEASES_REFUSED && version <= StateVersion.latest()) {
+                requireStateVersion((int) version);
+            }
+        } catch (IOException e) {
+            // The WAL is untouched whatever the cause, so a follower can refuse the entry as on a full disk.
+            throw new WalStorageFullException("cannot store the version of the state: " + e, e);
+        }
+    }
+
+    private long neededVersion(Entry entry) throws IOException {
+        if (entry.kind() == LogEntryBodyCase.CONFIGURATIONENTRY) {
+            return versionOfConfiguration.applyAsInt(entry.parse());
+        }
+        return entry.size() > MAX_UPGRADE_ENTRY_BYTES
                 ? 0
                 : EntryBytes.command(entry.bytes())
                         .map(Command.Upgrade::versionIn)
                         .orElse(0L);
-        if (version >= StateVersion.OLDER_RELEASES_REFUSED && version <= StateVersion.latest()) {
-            try {
-                // This is the proposer's thread, which a stopping node interrupts.
-                CriticalSection.run(() -> votes.requireStateVersion((int) version));
-            } catch (IOException e) {
-                // The WAL is untouched whatever the cause, so a follower can refuse the entry as on a full disk.
-                throw new WalStorageFullException("cannot store the version of the state: " + e, e);
-            }
+    }
+
+    /** Sets how to find the version of the state that a configuration entry needs, or 0. Call it before the first append. */
+    public void setVersionOfConfiguration(ToIntFunction<LogEntryProto> version) {
+        versionOfConfiguration = version;
+    }
+
+    /** Makes the releases that do not support this version of the state refuse the directory. Durable on return. */
+    public void requireStateVersion(int version) throws IOException {
+        if (version > votes.stateVersion()) {
+            // This may be a proposer's thread, which a stopping node interrupts.
+            CriticalSection.run(() -> votes.requireStateVersion(version));
         }
     }
 
-    /** Returns the highest version, from 4 on, to which an entry of this log has switched the state, committed or not; otherwise 0. */
+    /** Returns the highest version of the state, from 4 on, that an entry of this log has needed, committed or not; otherwise 0. */
     public int stateVersion() {
         return votes.stateVersion();
     }

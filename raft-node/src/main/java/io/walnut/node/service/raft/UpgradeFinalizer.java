@@ -80,6 +80,11 @@ public final class UpgradeFinalizer {
                         SupportedVersions.of(group, nodeId).obstacle(latest).or(leader::upgradeRefusal));
     }
 
+    /** Returns the version that a release must support to run as a member. */
+    public int neededVersion() {
+        return Math.max(group.logs().version(), group.hasSkippedEntries() ? StateVersion.SKIPPED_ENTRIES : 0);
+    }
+
     /** Switches to the latest version, even if the switch was postponed. */
     public Progress finalizeNow() throws ServiceException, SubmitException, InterruptedException {
         String context = "cannot switch to version " + StateVersion.latest() + " of the state: ";
