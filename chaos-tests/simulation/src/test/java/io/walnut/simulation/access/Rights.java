@@ -110,10 +110,10 @@ final class Rights {
 
     /** Returns the log of a name, or else its partitions. */
     List<String> logsOf(String name) {
-        return group.model.named(name).anyMatch(log -> log.existsAt(index))
+        return group.model.find(name, index).isPresent()
                 ? List.of(name)
                 : new ModelTopic(group, name)
-                        .partitionsAt(index).stream().map(log -> log.name).toList();
+                        .partitionsAt(index).stream().map(log -> log.nameAt(index)).toList();
     }
 
     /** For a call that needs a permission on a log, or on each partition of a topic. */
@@ -192,8 +192,7 @@ final class Rights {
 
     List<String> visibleLogs() {
         return group.model.allLogs().stream()
-                .filter(log -> log.existsAt(index) && may(Effect.DESCRIBE, log.name))
-                .map(log -> log.name)
+                .filter(log -> log.existsAt(index)).map(log -> log.nameAt(index)).filter(name -> may(Effect.DESCRIBE, name))
                 .sorted()
                 .toList();
     }

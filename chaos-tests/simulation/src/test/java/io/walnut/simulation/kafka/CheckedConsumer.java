@@ -117,8 +117,7 @@ final class CheckedConsumer {
                 return from;
             }
             // The answer does not say from which log of this name it comes.
-            List<ModelLog> logs = model.named(name)
-                    .filter(log -> log.deletedIndex > local.entitled())
+            List<ModelLog> logs = model.named(name, local.entitled())
                     .toList();
             if (error == Errors.OFFSET_OUT_OF_RANGE && !linearizable.everHeld(name, (log, _) -> log.start > from)) {
                 linearizable.failure(

@@ -68,8 +68,6 @@ record ProducerErrors(Scene scene, long sinceIndex, long sinceNanos) {
 
     private boolean wasEver(String log, Predicate<ModelLog> condition) {
         return scene.model
-                .named(log)
-                .anyMatch(found ->
-                        found.deletedIndex > sinceIndex && (condition.test(found) || found.alteredIndex > sinceIndex));
+                .named(log, sinceIndex).anyMatch(found -> condition.test(found) || found.alteredIndex > sinceIndex);
     }
 }

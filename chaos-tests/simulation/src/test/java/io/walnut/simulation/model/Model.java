@@ -136,12 +136,22 @@ public final class Model {
     }
 
     public Optional<ModelLog> find(String name) {
-        return named(name).filter(ModelLog::exists).findAny();
+        return logs.values().stream().filter(log -> log.exists() && log.name.equals(name)).findAny();
+    }
+
+    /** Returns the log that has a name after the entry with an index. */
+    public Optional<ModelLog> find(String name, long entryIndex) {
+        return logs.values().stream().filter(log -> log.existsAt(entryIndex, name)).findAny();
+    }
+
+    /** Returns the logs that a name may have referred to since an index. */
+    public Stream<ModelLog> named(String name, long sinceIndex) {
+        return logs.values().stream().filter(log -> log.deletedIndex > sinceIndex && log.hasHadName(name, sinceIndex));
     }
 
     /** Returns all logs that ever had a name, oldest first. */
     public Stream<ModelLog> named(String name) {
-        return logs.values().stream().filter(log -> log.name.equals(name));
+        return logs.values().stream().filter(log -> log.hasHadName(name, -1));
     }
 
     /** Returns the log of this name, or else the partitions of the topic. */

@@ -63,19 +63,22 @@ public final class ModelDeletions {
                 new Deleted(delete.series().name(), delete.series().count(), logs));
     }
 
-    /** The simulation brings logs back only under their own names. */
     Grounds grounds(Command.Undelete undelete) {
         Deleted deleted = byId.get(undelete.id());
         if (deleted == null) {
             return new Grounds().must(true, Reason.LOG_NOT_FOUND);
         }
-        boolean taken = model.find(deleted.name).isPresent()
+        boolean taken = model.find(undelete.name()).isPresent()
                 || (deleted.partitions > 0
                         && IntStream.rangeClosed(0, deleted.partitions)
                                 .anyMatch(number ->
-                                        model.find(deleted.name + "/" + number).isPresent()));
+                                        model.find(undelete.name() + "/" + number).isPresent()));
         Grounds grounds = new Grounds().must(taken, Reason.LOG_EXISTS);
-        return deleted.partitions > 0 ? grounds : grounds.and(model.topics.creation(deleted.name, Map.of()));
+        return deleted.partitions > 0 ? grounds : grounds.and(model.topics.creation(undelete.name(), Map.of()));
+    }
+
+    boolean renames(Command.Undelete undelete) {
+        return byId.containsKey(undelete.id()) && !byId.get(undelete.id()).name.equals(undelete.name());
     }
 
     void undelete(Command.Undelete undelete) {
@@ -85,6 +88,10 @@ public final class ModelDeletions {
             log.deletedIndex = ModelRecord.NEVER;
             log.namedIndex = model.index();
             log.recoverable = false;
+            if (!undelete.name().equals(deleted.name)) {
+                log.producers.renamed();
+                log.rename(model.index(), undelete.name() + log.name.substring(deleted.name.length()));
+            }
             model.queues.undeleted(log);
             if (!undelete.changes().isEmpty()) {
                 log.settings.putAll(undelete.changes());

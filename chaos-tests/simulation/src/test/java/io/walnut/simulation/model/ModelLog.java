@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
+import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
@@ -17,7 +18,10 @@ import java.util.stream.Stream;
 /** A log with all the records that it ever had. */
 public final class ModelLog {
     public final long id;
-    public final String name;
+
+    /** The present name, or the last one of a deleted log. */
+    public String name;
+
     public final long createdIndex;
     public final NavigableMap<Long, ModelRecord> records = new TreeMap<>();
     public final Map<String, Long> cursors = new TreeMap<>();
@@ -51,6 +55,9 @@ public final class ModelLog {
     /** The ranges of entries during which the log was deleted, each of which has ended with an undeletion. */
     final RangeSet<Long> absences = TreeRangeSet.create();
 
+    /** By the entry that gave it the name. */
+    private final NavigableMap<Long, String> names = new TreeMap<>();
+
     /** When its deletion became final. */
     long purgedIndex = ModelRecord.NEVER;
 
@@ -76,7 +83,7 @@ public final class ModelLog {
 
     ModelLog(Model model, LogInfo created) {
         this.id = created.id();
-        this.name = created.name();
+        rename(-1, created.name());
         this.activeMs = created.createdMs();
         this.createdIndex = model.index();
         this.namedIndex = model.index();
@@ -102,6 +109,29 @@ public final class ModelLog {
 
     public boolean existsAt(long index) {
         return createdIndex <= index && index < deletedIndex && !absences.contains(index);
+    }
+
+    public boolean existsAt(long index, String under) {
+        return existsAt(index) && nameAt(index).equals(under);
+    }
+
+    public String nameAt(long index) {
+        return names.floorEntry(Math.max(-1, index)).getValue();
+    }
+
+    /** Returns whether it has had a name, deleted or not, at an index or later. */
+    public boolean hasHadName(String any, long sinceIndex) {
+        return nameAt(sinceIndex).equals(any) || names.tailMap(sinceIndex).containsValue(any);
+    }
+
+    /** Returns the entries that have changed its name. */
+    public SortedSet<Long> renames() {
+        return names.navigableKeySet().tailSet(0L);
+    }
+
+    void rename(long index, String to) {
+        name = to;
+        names.put(index, to);
     }
 
     public boolean isRecoverableAt(long index) {

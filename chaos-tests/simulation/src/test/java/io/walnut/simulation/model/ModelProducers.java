@@ -48,6 +48,9 @@ public final class ModelProducers {
         /** Whether the log may have known it before. */
         boolean mayHaveReturned;
 
+        /** The epoch in which the last rename has left it. */
+        int renamedEpoch = -1;
+
         void begin(int newEpoch) {
             if (next > 0) {
                 recordsByEpoch.put(epoch, next);
@@ -125,6 +128,27 @@ public final class ModelProducers {
             producer.usedIndex = model.index();
             evict();
         }
+    }
+
+    /** Follows the table in "Idle producers". Version 5 of the state keeps the producers, and the leader refuses them. */
+    void renamed() {
+        if (model.version() < StateVersion.RETURNED_LOGS) {
+            return;
+        }
+        byId.forEach((id, producer) -> {
+            if (!producer.named && !model.transactions.hasRecords(id, log)) {
+                boolean again = model.returns.wasRenamed(log)
+                        || (producer.next > 0 && model.returns.precedesSwitch(producer.usedMs));
+                producer.begin(producer.epoch + (again && !model.transactions.knows(id) ? 1 : 0));
+                producer.recordsByEpoch.clear();
+                producer.renamedEpoch = producer.epoch;
+                producer.mayHaveReturned = true;
+            }
+        });
+    }
+
+    boolean hasEndedAtRename(long id, int epoch) {
+        return byId.containsKey(id) && epoch < byId.get(id).renamedEpoch;
     }
 
     private Producer use(long id, int epoch) {

@@ -23,6 +23,7 @@ public final class ModelReturns {
     /** The last entry that was applied in version 5. */
     private long version5Index = -1;
 
+    private long switchMs = -1;
     private long loadedIndex = -1;
 
     private record Batch(ModelLog log, Command.AppendItem item, long index, long tickIndex) {}
@@ -39,11 +40,21 @@ public final class ModelReturns {
         timeMs = model.replica.timeMs();
         if (versionBefore == StateVersion.SOFT_DELETES || model.version() == StateVersion.SOFT_DELETES) {
             version5Index = model.index();
+            switchMs = timeMs;
         }
     }
 
     void appended(ModelLog log, Command.AppendItem item) {
         batches.add(new Batch(log, item, model.index(), tickIndex));
+    }
+
+    /** Returns whether version 6 of the state has seen the log leave its original name. */
+    boolean wasRenamed(ModelLog log) {
+        return !log.name.equals(log.nameAt(version5Index));
+    }
+
+    boolean precedesSwitch(long appendedMs) {
+        return appendedMs <= switchMs;
     }
 
     /** Called when a member loads a snapshot. */
@@ -53,7 +64,10 @@ public final class ModelReturns {
 
     /** Returns whether an append that begins at this sequence may be refused. */
     public boolean mayRefuseAppend(String log, long producerId, int epoch, long sequence) {
-        return wasUsed(log, producerId, epoch, sequence, batch -> mayBeDoubted(batch, ModelRecord.NEVER));
+        return wasUsed(log, producerId, epoch, sequence, batch -> mayBeDoubted(batch, ModelRecord.NEVER))
+                || model.find(log)
+                        .filter(found -> found.producers.hasEndedAtRename(producerId, epoch))
+                        .isPresent();
     }
 
     /** Only a return in version 5 keeps a log from resolving an outcome. */

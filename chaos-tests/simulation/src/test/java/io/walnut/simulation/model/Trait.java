@@ -22,6 +22,7 @@ public enum Trait {
     CONTRADICTING_ACLS,
     REUSED_NAME,
     EARLIER_UNDELETE,
+    EARLIER_RENAME,
     /** The log can be undeleted. */
     DELETED;
 
@@ -62,6 +63,7 @@ public enum Trait {
                 hasAcl(model, "ALLOW", log.name.replaceFirst("/\\d+$", "")) && hasAcl(model, "DENY", log.name);
             case REUSED_NAME -> model.named(log.name).count() > 1;
             case EARLIER_UNDELETE -> !log.absences.isEmpty();
+            case EARLIER_RENAME -> !log.renames().isEmpty();
             case DELETED -> log.recoverable;
         };
     }

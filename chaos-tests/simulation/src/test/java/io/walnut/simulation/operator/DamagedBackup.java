@@ -115,7 +115,7 @@ final class DamagedBackup implements Closeable {
                 .toList();
         if (!logs.isEmpty()) {
             try {
-                restores.readLog(Scene.pick(random, logs).name, OptionalLong.of(chosen.index()), false, either);
+                restores.readLog(Scene.pick(random, logs).nameAt(chosen.index()), OptionalLong.of(chosen.index()), false, either);
             } catch (DamagedBackupException e) {
                 requireNamed(e, chosen);
             }

@@ -58,7 +58,7 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
         var _ = model.apply(
                 Math.max(index + 1, model.nextLsn()), new Command.Upgrade(StateVersion.WHOLE_RESTORES).encode());
         KnownTopic topic = model.topics()
-                .of(log.name)
+                .of(log.nameAt(index))
                 .filter(_ -> log.existsAt(index) || log.isRecoverableAt(index))
                 .orElse(null);
         // A later state has the partitions of a topic that was deleted for good only as single logs.
@@ -69,7 +69,7 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
         if (!whole && LogName.partitionNumber(log.name) >= 0) {
             return;
         }
-        String name = whole ? topic.name() : log.name;
+        String name = whole ? topic.name() : log.nameAt(index);
         try (var group = new InMemoryGroup();
                 NodeService service = group.service(group.config, new NodeMetrics())) {
             // The cluster's clock is the real one, which may be behind the simulated times.

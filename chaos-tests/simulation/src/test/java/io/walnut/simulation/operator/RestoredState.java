@@ -83,7 +83,7 @@ final class RestoredState {
     /** Compares what {@code restore-log} keeps, too. */
     void compareLog(String rule, ModelLog log, LogStateMachine restored) {
         if (!log.existsAt(index) && expected.logs().describe(log.id).isEmpty()) {
-            expected.deletedLogs().reveal(log.name);
+            expected.deletedLogs().reveal(log.nameAt(index));
         }
         check(
                 restored.transactions().openIn(log.id).isEmpty(),
@@ -99,8 +99,8 @@ final class RestoredState {
                 () -> log.name + " and the model at index " + index + " are " + Maps.difference(found, wanted));
     }
 
-    private static Map<String, Object> contents(LogStateMachine state, ModelLog log) {
-        LogInfo info = state.logs().describe(log.name).orElseThrow();
+    private Map<String, Object> contents(LogStateMachine state, ModelLog log) {
+        LogInfo info = state.logs().describe(log.nameAt(index)).orElseThrow();
         Map<String, Object> facts = new TreeMap<>(Map.of(
                 "start", info.startOffset(),
                 "end", info.endOffset(),
@@ -109,7 +109,7 @@ final class RestoredState {
                 "settings", state.logs().policy(log.id),
                 "writer epoch", state.logs().writerEpoch(log.id)));
         var queues = state.queues();
-        state.logs().cursors(log.name).forEach((name, cursor) -> {
+        state.logs().cursors(log.nameAt(index)).forEach((name, cursor) -> {
             facts.put("cursor " + name, cursor.offset());
             queues.info(log.id, name, 0).ifPresent(queue -> {
                 facts.put("queue " + name, queue);
@@ -123,7 +123,7 @@ final class RestoredState {
         return Map.of(
                 "log", state.logs().describe(log.id),
                 "topic", state.logs().attributes(log.id),
-                "leases", state.logs().cursors(log.name),
+                "leases", state.logs().cursors(log.nameAt(index)),
                 "producers",
                         state.producers().of(log.id).stream()
                                 .filter(known -> !transactionalProducers.contains(

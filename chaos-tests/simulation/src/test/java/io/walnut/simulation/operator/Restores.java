@@ -194,7 +194,7 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
         } catch (IOException e) {
             say("learns that the log cannot be restored");
             check(
-                    scene.model.named(name).noneMatch(log -> log.existsAt(index))
+                    scene.model.find(name, index).isEmpty()
                             || (!backups.made.containsKey(index) && mayRefuse(index)),
                     "restore-log finds what the backups have",
                     e::getMessage);
@@ -235,6 +235,9 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
         long last = backups.made.lastKey();
         List<ModelLog> logs =
                 scene.model.named(name).filter(log -> log.createdIndex <= last).toList();
+        if (logs.stream().anyMatch(log -> !log.renames().isEmpty())) {
+            return !onlyDeleted && scene.model.find(name, last).isPresent();
+        }
         if (logs.stream().anyMatch(backups.made.get(last).hidden()::contains)) {
             return onlyDeleted || !logs.getLast().existsAt(last);
         }

@@ -25,9 +25,9 @@ public record ModelTopic(ScriptedGroup group, String name) {
     /** Returns the topic of which a log is a partition after the entry with an index. */
     public static Optional<String> of(ScriptedGroup group, String log, long index) {
         return Optional.of(log.replaceFirst("/\\d+$", ""))
-                .filter(topic -> group.model.named(topic).noneMatch(other -> other.existsAt(index)))
+                .filter(topic -> group.model.find(topic, index).isEmpty())
                 .filter(topic -> new ModelTopic(group, topic)
-                        .partitionsAt(index).stream().anyMatch(each -> each.name.equals(log)));
+                        .partitionsAt(index).stream().anyMatch(each -> each.nameAt(index).equals(log)));
     }
 
     public String partition(int number) {
@@ -37,10 +37,7 @@ public record ModelTopic(ScriptedGroup group, String name) {
     /** Returns the numbered logs up to the first gap, after the entry with an index. */
     public List<ModelLog> partitionsAt(long index) {
         return Stream.iterate(0, number -> number + 1)
-                .map(number -> group.model
-                        .named(partition(number))
-                        .filter(log -> log.existsAt(index))
-                        .findAny())
+                .map(number -> group.model.find(partition(number), index))
                 .takeWhile(Optional::isPresent)
                 .map(Optional::get)
                 .toList();

@@ -57,6 +57,7 @@ public final class Administration implements Activity {
                 admin.event(1, random -> replace(random, scene.anyLog(random))),
                 admin.event(1, random -> sealOrFence(random, scene.anyLog(random))),
                 admin.event(2, this::undelete),
+                admin.event(1, random -> rename(random, scene.anyLog(random))),
                 admin.event(1, this::changeTopic),
                 admin.event(2, this::moveCursor),
                 admin.event(1, random -> importRecords(random, scene.anyLog(random))),
@@ -78,6 +79,7 @@ public final class Administration implements Activity {
                 admin.on(this::compact),
                 admin.on(this::sealOrFence),
                 admin.on(this::replace),
+                admin.on(this::rename),
                 admin.on(this::importRecords),
                 admin.on((random, _) -> changeTopic(random)),
                 admin.on((random, _) -> upgrade(random)));
@@ -249,13 +251,36 @@ public final class Administration implements Activity {
         create(random, name);
     }
 
+    /** Moves a log or the topic to the other name, and mostly back. A log that has the name already is deleted. */
+    private void rename(RandomGenerator random, String log) throws Exception {
+        String name = Scene.nameOf(log);
+        for (int left = random.nextInt(4) == 0 ? 1 : 2; left > 0; left--, name = otherName(name)) {
+            List<ModelLog> logs = scene.model.logsOf(name);
+            if (logs.isEmpty() || scene.model.version() < StateVersion.SOFT_DELETES) {
+                return;
+            }
+            for (String each : List.of(otherName(name), name)) {
+                if (!scene.model.logsOf(each).isEmpty()) {
+                    delete(scene.model.logsOf(each).getFirst().name);
+                }
+            }
+            recover(name, logs.getFirst(), otherName(name));
+            admin.environment.sleep(Duration.ofMillis(random.nextLong(1 + random.nextLong(3000))));
+        }
+    }
+
+    private static String otherName(String name) {
+        return Map.of("a", "b", "b", "a", Scene.TOPIC, Scene.FORMER_TOPIC, Scene.FORMER_TOPIC, Scene.TOPIC)
+                .getOrDefault(name, name);
+    }
+
     private void delete(String name) throws Exception {
         LogInfo log = admin.describe(name);
-        boolean topic = log.name().equals(Scene.TOPIC + "/0");
-        admin.say("deletes " + (topic ? "the topic " + Scene.TOPIC : log.name()));
+        boolean topic = name.endsWith("/0");
+        admin.say("deletes " + (topic ? "the topic " + Scene.nameOf(name) : name));
         admin.call(scene.reasons().log(log).may(Code.REFUSED, () -> !topic && name.contains("/")), (node, call) -> {
             if (topic) {
-                node.service().topics().deletePartitions(call, Scene.TOPIC, log.id());
+                node.service().topics().deletePartitions(call, Scene.nameOf(name), log.id());
             } else {
                 node.service().logs().delete(call, log.name(), log.id(), false);
             }
@@ -280,7 +305,7 @@ public final class Administration implements Activity {
     /** Sometimes purges instead. It leaves the logs of other activities alone, because those rely on their deletions. */
     private void undelete(RandomGenerator random) throws Exception {
         List<ModelDeletions.Deleted> all = scene.model.deletions.all().stream()
-                .filter(deleted -> Scene.LOGS.contains(deleted.logs().getFirst().name))
+                .filter(deleted -> Scene.LOGS.contains(deleted.logs().getFirst().name) || deleted.name().equals(Scene.FORMER_TOPIC))
                 .toList();
         if (all.isEmpty()) {
             return;
@@ -289,22 +314,28 @@ public final class Administration implements Activity {
                 ? Collections.max(
                         all, Comparator.comparingLong(each -> each.logs().getFirst().deletedIndex))
                 : Scene.pick(random, all);
-        ModelLog first = deleted.logs().getFirst();
-        boolean purges = random.nextInt(6) == 0;
-        admin.say((purges ? "purges " : "brings back ") + deleted.name() + " with the id " + first.id);
+        String name = deleted.name();
+        boolean renames = name.equals(Scene.FORMER_TOPIC) || random.nextInt(6) == 0;
+        recover(name, deleted.logs().getFirst(), random.nextInt(6) == 0 ? null : renames ? otherName(name) : name);
+    }
+
+    /** Purges if the new name is null. */
+    private void recover(String name, ModelLog first, String as) throws Exception {
+        boolean purges = as == null;
+        admin.say((purges ? "purges " : "brings back ") + name + " with the id " + first.id + (purges ? "" : " as " + as));
         if (purges) {
             scene.model.deletions.purgedByHand.add(first);
         }
         Reasons reasons = scene.reasons()
-                .may(Code.LOG_NOT_FOUND, () -> !first.recoverable)
+                .may(Code.LOG_NOT_FOUND, () -> !first.recoverable || !first.name.startsWith(name))
                 .may(Code.REFUSED, () -> first.name.contains("/"));
         admin.call(reasons, (node, call) -> {
             if (purges) {
-                node.service().deletedLogs().purge(call, deleted.name(), first.id);
+                node.service().deletedLogs().purge(call, name, first.id);
             } else {
                 var _ = node.service()
                         .deletedLogs()
-                        .undelete(call, deleted.name(), first.id, deleted.name(), first.id % 4 == 0);
+                        .undelete(call, name, first.id, as, first.id % 4 == 0);
             }
             return null;
         });

@@ -84,11 +84,10 @@ public final class Reading implements Activity {
         scan.filter = record -> key == null
                 || (byPrefix ? record.key() != null && record.key().startsWith("k") : key.equals(record.key()));
         boolean stopsAtGaps = !acceptsGaps && key == null;
-        List<ModelLog> before = model.named(log)
-                .filter(each -> each.deletedIndex > freshness.entitled)
+        List<ModelLog> before = model.named(log, freshness.entitled)
                 .toList();
         Reasons reasons = scan.reasons(scene, log)
-                .may(Code.LOG_NOT_FOUND, () -> !before.stream().allMatch(ModelLog::exists))
+                .may(Code.LOG_NOT_FOUND, () -> !before.stream().allMatch(each -> each.existsAt(model.index(), log)))
                 .may(Code.OFFSET_TRIMMED, log, found -> stopsAtGaps && hasGap(found, scan.nextOffset, found.end));
         reader.say("reads " + log + " from offset " + from + " at " + at.id + freshness.text
                 + (key == null ? "" : ", with a filter"));

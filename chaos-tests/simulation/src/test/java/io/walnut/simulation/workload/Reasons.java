@@ -50,7 +50,7 @@ public final class Reasons {
 
     /** The call needs exactly this log. */
     public Reasons log(LogInfo log) {
-        return must(Code.LOG_NOT_FOUND, () -> !model.log(log.id()).exists());
+        return must(Code.LOG_NOT_FOUND, () -> !model.log(log.id()).existsAt(model.index(), log.name()));
     }
 
     /** The call needs a log or a topic of this name, and may fail if one of the partitions is deleted meanwhile. */
@@ -58,7 +58,7 @@ public final class Reasons {
         List<ModelLog> before = model.logsOf(name);
         return may(
                 Code.LOG_NOT_FOUND,
-                () -> model.logsOf(name).isEmpty() || !before.stream().allMatch(ModelLog::exists));
+                () -> model.logsOf(name).isEmpty() || !model.logsOf(name).containsAll(before));
     }
 
     /** The call names an offset that readers must be able to reach. */

@@ -20,6 +20,10 @@ import java.util.random.RandomGenerator;
 public final class Scene {
     public static final String TOPIC = "t";
 
+
+    /** The name that the topic has while it is out of the way. */
+    static final String FORMER_TOPIC = "t-old";
+
     public static final int MAX_PARTITIONS = 5;
     public static final List<String> LOGS = List.of("a", "b", "t/0", "t/1");
     private static final List<Duration> DURATIONS = List.of(

@@ -89,7 +89,7 @@ public final class TopicUse implements Activity {
     }
 
     private static boolean holds(TopicRouter.Appended part, ModelRecord record) {
-        return part.log().equals(record.log.name)
+        return record.log.hasHadName(part.log(), record.appendedIndex)
                 && record.offset >= part.receipt().firstOffset()
                 && record.offset < part.receipt().nextOffset();
     }
