@@ -75,12 +75,12 @@ record KeyFile(Path directory, Range range, boolean history, long entries) {
         Entry next() throws IOException;
     }
 
-    /** The file is missing, or does not have the bytes that were written. */
+    /** The file is missing, does not have the bytes that were written, or lacks keys. */
     static final class DamagedException extends IOException {
         private static final long serialVersionUID = 1L;
         final transient KeyFile file;
 
-        private DamagedException(KeyFile file, String problem) {
+        DamagedException(KeyFile file, String problem) {
             super(file.path() + " " + problem);
             this.file = file;
         }

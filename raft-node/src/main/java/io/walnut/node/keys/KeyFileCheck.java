@@ -14,12 +14,6 @@ import java.util.function.BooleanSupplier;
 final class KeyFileCheck {
     private static final int SLICES = 4096;
 
-    enum Result {
-        COMPLETE,
-        LACKS_KEYS,
-        UNFINISHED
-    }
-
     private final KeyFile file;
     private final long sliceOffsets;
 
@@ -46,8 +40,12 @@ final class KeyFileCheck {
         }
     }
 
-    /** Continues the check until it has a result or is late. Can be called again after a failure. */
-    Result proceed(RecordScan scan, BooleanSupplier isLate) throws IOException {
+    /**
+     * Continues the check, and returns false if it has become late first. Can be called again after a failure.
+     *
+     * @throws KeyFile.DamagedException if the file lacks keys
+     */
+    boolean proceed(RecordScan scan, BooleanSupplier isLate) throws IOException {
         while (next < file.range().toOffset()) {
             int first = slice(next);
             int end = first;
@@ -61,14 +59,14 @@ final class KeyFileCheck {
             HeapKeys keys = new HeapKeys(next, file.history());
             keys.extend(scan, start(end), isLate);
             if (!hasAll(keys.sorted())) {
-                return Result.LACKS_KEYS;
+                throw new KeyFile.DamagedException(file, "lacks keys of its log");
             }
             next = keys.toOffset;
             if (isLate.getAsBoolean()) {
-                return Result.UNFINISHED;
+                return false;
             }
         }
-        return Result.COMPLETE;
+        return true;
     }
 
     private boolean hasAll(KeyFile.Entries wanted) throws IOException {

@@ -216,6 +216,9 @@ public final class KeyIndex implements AutoCloseable {
             if (found.size() < search.limit
                     && file.range().toOffset() > from
                     && file.range().fromOffset() < search.toOffset) {
+                if (!indexer.isComplete(file)) {
+                    return null;
+                }
                 try (KeyFile.Reader reader = file.open()) {
                     reader.visit(search.key, from, search.toOffset, search.backwards, offset -> {
                         if (live.contains(offset)) {
@@ -277,6 +280,9 @@ public final class KeyIndex implements AutoCloseable {
         for (KeyFile file : files.reversed()) {
             if (Arrays.stream(offsets).noneMatch(offset -> offset == KeyChecks.ABSENT)) {
                 break;
+            }
+            if (!indexer.isComplete(file)) {
+                return null;
             }
             try (KeyFile.Reader reader = file.open()) {
                 for (int i = 0; i < offsets.length; i++) {

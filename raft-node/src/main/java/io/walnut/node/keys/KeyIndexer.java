@@ -9,9 +9,12 @@ import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -51,9 +54,11 @@ final class KeyIndexer implements LogStateMachine.Listener {
     private final Map<KeyFile, String> damaged = new ConcurrentHashMap<>();
     private final Map<Long, Exception> failures = new ConcurrentHashMap<>();
     private final AtomicBoolean allChanged = new AtomicBoolean(true);
+    private final OldKeyFiles old = new OldKeyFiles();
     private boolean loaded;
 
-    private final FoundKeyFiles found;
+    /** The files of an earlier run that have not been compared with their log yet. */
+    private final Map<Long, List<KeyFile>> unchecked = new HashMap<>();
 
     KeyIndexer(PageReader pages, Path directory, Supplier<CompletableFuture<?>> readBarrier, Environment environment) {
         this.environment = environment;
@@ -61,7 +66,6 @@ final class KeyIndexer implements LogStateMachine.Listener {
         this.pages = pages;
         this.directory = directory;
         this.readBarrier = readBarrier;
-        this.found = new FoundKeyFiles(pages);
     }
 
     List<KeyFile> files(long logId) {
@@ -71,6 +75,11 @@ final class KeyIndexer implements LogStateMachine.Listener {
     /** Returns the key files of a log up to, but excluding, the first one that lacks the full history of its keys. */
     List<KeyFile> historyFiles(long logId) {
         return files(logId).stream().takeWhile(KeyFile::history).toList();
+    }
+
+    /** Returns whether a file is known to have all its keys. */
+    boolean isComplete(KeyFile file) {
+        return !old.contains(file);
     }
 
     static long endOffset(List<KeyFile> files) {
@@ -160,15 +169,7 @@ final class KeyIndexer implements LogStateMachine.Listener {
 
     /** Writes at most one new file, and merges. Returns whether the log needs another turn at once. */
     private boolean update(long logId) throws IOException {
-        long beginNanos = environment.nanoTime();
-        BooleanSupplier isLate = () -> environment.nanoTime() - beginNanos > TURN_NANOS;
-        if (found.has(logId)) {
-            List<KeyFile> adopted = found.adopt(logId, isLate);
-            if (adopted == null) {
-                return true;
-            }
-            publish(logId, adopted);
-        }
+        adopt(logId);
         LiveRecords live = isIndexed(logId) ? LiveRecords.of(pages.state(), logId) : null;
         if (live == null) {
             publish(logId, List.of());
@@ -178,6 +179,8 @@ final class KeyIndexer implements LogStateMachine.Listener {
         List<KeyFile> list = new ArrayList<>(history ? historyFiles(logId) : files(logId));
         publish(logId, list);
         long end = pages.state().transactions().stableOffset(logId).orElse(0);
+        long beginNanos = environment.nanoTime();
+        BooleanSupplier isLate = () -> environment.nanoTime() - beginNanos > TURN_NANOS;
         boolean more = false;
         if (needsFile(live, endOffset(list), end)) {
             HeapKeys keys = new HeapKeys(endOffset(list), history);
@@ -186,13 +189,15 @@ final class KeyIndexer implements LogStateMachine.Listener {
             publish(logId, list);
             more = keys.toOffset < end;
         }
-        for (KeyMerge merge; (merge = KeyMerge.due(files(logId), live, history)) != null; ) {
+        for (KeyMerge merge; (merge = KeyMerge.due(old.newerThanAll(list), live, history)) != null; ) {
             int position = list.indexOf(merge.inputs().getFirst());
             list.removeAll(merge.inputs());
             list.add(position, merge.run());
             publish(logId, list);
         }
-        return more;
+        boolean wasUnchecked = !list.stream().allMatch(this::isComplete);
+        old.check(list, live, new RecordScan(pages, logId), isLate);
+        return more || wasUnchecked;
     }
 
     private boolean needsFile(LiveRecords live, long from, long end) {
@@ -221,6 +226,7 @@ final class KeyIndexer implements LogStateMachine.Listener {
         for (KeyFile file : before) {
             if (!list.contains(file)) {
                 Files.deleteIfExists(file.path());
+                old.remove(file);
             }
         }
     }
@@ -236,8 +242,59 @@ final class KeyIndexer implements LogStateMachine.Listener {
         if (!catchUp()) {
             return false;
         }
-        changed.addAll(found.list(directory));
+        List<KeyFile> found = new ArrayList<>();
+        try (DirectoryStream<Path> paths = Files.newDirectoryStream(directory, "*.{keys,history,tmp}")) {
+            for (Path path : paths) {
+                KeyFile file = KeyFile.parse(directory, path.getFileName().toString());
+                if (file != null) {
+                    found.add(file);
+                } else {
+                    Files.delete(path);
+                }
+            }
+        }
+        // The result of a merge comes before its inputs.
+        found.sort(Comparator.comparingLong((KeyFile file) -> file.range().fromOffset())
+                .thenComparingLong(file -> -file.range().toOffset())
+                .thenComparingLong(KeyFile::entries));
+        found.forEach(file -> unchecked
+                .computeIfAbsent(file.range().logId(), _ -> new ArrayList<>())
+                .add(file));
+        changed.addAll(unchecked.keySet());
         return true;
+    }
+
+    /**
+     * Adopts the files of an earlier run that match the log, and deletes the others. This may read the archive, so it runs when the indexer
+     * gets to that log.
+     */
+    private void adopt(long logId) throws IOException {
+        List<KeyFile> found = unchecked.get(logId);
+        if (found == null) {
+            return;
+        }
+        List<KeyFile> list = new ArrayList<>();
+        for (KeyFile file : found) {
+            if (file.range().fromOffset() == endOffset(list) && Files.exists(file.path()) && matchesLog(file.range())) {
+                old.addUnlessComplete(file);
+                list.add(file);
+            } else {
+                Files.deleteIfExists(file.path());
+            }
+        }
+        publish(logId, list);
+        unchecked.remove(logId);
+    }
+
+    private boolean matchesLog(KeyFile.Range range) {
+        LiveRecords live = LiveRecords.of(pages.state(), range.logId());
+        if (live == null
+                || live.log().createdMs() != range.createdMs()
+                || live.log().endOffset() < range.toOffset()) {
+            return false;
+        }
+        long later = pages.offsetAt(range.logId(), range.lastAppendMs() + 1).orElse(0L);
+        return live.count(Math.max(later, range.fromOffset()), range.toOffset()) == 0;
     }
 
     private boolean catchUp() {

@@ -38,6 +38,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongPredicate;
 import java.util.stream.IntStream;
@@ -61,10 +62,14 @@ class KeyIndexTest {
     private final Set<Long> lost = ConcurrentHashMap.newKeySet();
     private final AtomicLong reads = new AtomicLong();
     private volatile LogStateMachine logs = new LogStateMachine();
+    private volatile long unreachable = -1;
     private volatile Runnable duringRead = () -> {};
     private final PageReader pages = new PageReader(() -> logs, lsn -> {
         reads.incrementAndGet();
         duringRead.run();
+        if (lsn == this.unreachable) {
+            throw new IOException("the archive does not answer");
+        }
         if (lost.contains(lsn)) {
             throw new AcceptedLossException(lsn);
         }
@@ -308,23 +313,40 @@ class KeyIndexTest {
     void theCheckOfAFileGoesOnAfterEachTurnAndPastLostRecords() throws Exception {
         fillTwice(false);
         lost.add(logs.batches().locate(1, 5000, 1).getFirst().lsn());
-        for (long last : new long[] {39_999, 39_998}) {
-            Path path = writeOldFile(false, offset -> offset <= last);
-            KeyFile file = Objects.requireNonNull(
-                    KeyFile.parse(directory, path.getFileName().toString()));
-            var check = new KeyFileCheck(file, Objects.requireNonNull(LiveRecords.of(logs, 1)));
-            var calls = new AtomicLong();
-            int turns = 0;
-            KeyFileCheck.Result result;
-            do {
-                result = check.proceed(new RecordScan(pages, 1).skippingLosses(), () -> calls.incrementAndGet() > 999);
-                calls.set(0);
-                turns++;
-            } while (result == KeyFileCheck.Result.UNFINISHED);
 
-            assertThat(turns).isGreaterThan(10);
-            assertThat(result)
-                    .isEqualTo(last == 39_999 ? KeyFileCheck.Result.COMPLETE : KeyFileCheck.Result.LACKS_KEYS);
+        assertThat(turnsToCheck(writeOldFile(false, _ -> true))).isGreaterThan(10);
+        assertThatThrownBy(() -> turnsToCheck(writeOldFile(false, offset -> offset < 39_999)))
+                .hasMessageEndingWith("lacks keys of its log");
+    }
+
+    private int turnsToCheck(Path path) throws IOException {
+        KeyFile file = Objects.requireNonNull(
+                KeyFile.parse(directory, path.getFileName().toString()));
+        var check = new KeyFileCheck(file, Objects.requireNonNull(LiveRecords.of(logs, 1)));
+        var calls = new AtomicLong();
+        int turns = 1;
+        for (;
+                !check.proceed(new RecordScan(pages, 1).skippingLosses(), () -> calls.incrementAndGet() > 999);
+                turns++) {
+            calls.set(0);
+        }
+        return turns;
+    }
+
+    @Test
+    void whileAnOldFileCannotBeCheckedOnlyTheKeysThatNeedItWait() throws Exception {
+        fillTwice(false);
+        var _ = writeOldFile(false, _ -> true);
+        unreachable = logs.batches().locate(1, 5000, 1).getFirst().lsn();
+        fill(50_000, 90_000);
+
+        try (KeyIndex index = open()) {
+            check(index, IntStream.of(50_000, 89_999));
+            assertThatThrownBy(() -> index.newest(1, ByteBuffer.wrap(key(7)), System.nanoTime() + 50_000_000))
+                    .isInstanceOf(TimeoutException.class);
+
+            unreachable = -1;
+            check(index, IntStream.of(7));
         }
     }
 
