@@ -167,11 +167,24 @@ class EarlierFaultsTest {
                     && status.matches("(?s).*state_version\\W+" + (switchIsRefused ? 5 : 6) + ".*");
         });
 
+        String backups = directory.resolve("backups").toString();
+        Process oldBackup = new ProcessBuilder(
+                        OldVersion.RELEASE_0_5.home().resolve("bin/walnut").toString(),
+                        "backup",
+                        "create",
+                        backups,
+                        "--endpoints",
+                        cluster.endpoints())
+                .redirectErrorStream(true)
+                .start();
+        assertThat(oldBackup.getInputStream()).asString(UTF_8).contains("the snapshot has version 3");
+        assertThat(oldBackup.waitFor()).isNotZero();
+
         cluster.kill("n1");
         versions.startAll();
         Await.await("the old release has ended", LocalCluster.START_TIMEOUT, () -> !cluster.running("n1"));
         assertThat(Files.readAllLines(cluster.node("n1").outputFile()).getLast())
-                .contains("the state has version 6");
+                .containsAnyOf("the state has version 6", "the snapshot has version 3");
     }
 
     @Test

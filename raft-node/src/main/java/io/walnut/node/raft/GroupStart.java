@@ -15,7 +15,6 @@ import io.walnut.node.raft.health.TermAndRole;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.members.MembershipChanges;
-import io.walnut.node.raft.members.SkippedEntries;
 import io.walnut.node.raft.repair.DamagedStart;
 import io.walnut.node.raft.skip.EntrySkipping;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
@@ -42,7 +41,6 @@ import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -72,7 +70,7 @@ import org.slf4j.LoggerFactory;
  *   <li>{@link #start} checks the version of Ratis and the directory.
  *   <li>The constructor creates the parts that Ratis is built from, each after the parts that it uses.
  *   <li>{@link #startRatis} starts the server. Ratis calls {@link GroupStorage#open}, which recovers the log and ends with
- *       {@link #connectLog}. Then Ratis opens the peer port.
+ *       {@link #checkAcknowledgedEntries}. Then Ratis opens the peer port.
  *   <li>{@link #startOnRatis} creates the parts that need a running division, and starts the background work.
  * </ol>
  *
@@ -133,7 +131,7 @@ final class GroupStart {
 
         SyncTimes syncs = new SyncTimes(options.walObserver(), System::nanoTime);
         this.storage = new GroupStorage(
-                state, directory, options.wal().withObserver(syncs), opener, applied, this::connectLog);
+                state, directory, options.wal().withObserver(syncs), opener, applied, this::checkAcknowledgedEntries);
 
         this.lostEntries = new LostEntryDetector(directory);
         this.members = new Membership(
@@ -262,9 +260,8 @@ final class GroupStart {
     }
 
     /** Compares the recovered log with what this member has acknowledged, before the member takes part in the group. */
-    private void connectLog(RaftServer.Division division) throws IOException {
+    private void checkAcknowledgedEntries(RaftServer.Division division) throws IOException {
         WalRaftLog log = (WalRaftLog) division.getRaftLog();
-        log.setVersionOfConfiguration(entry -> SkippedEntries.in(entry).stateVersion());
         members.open(log.acknowledgedEntries());
         log.acknowledgedEntries().setDetector(lostEntries);
     }
@@ -310,7 +307,6 @@ final class GroupStart {
         });
         new PeriodicTask("skip entries", () -> skipping.step(changes))
                 .scheduleInOwnThread(timer, Duration.ZERO, () -> skipping.isBusy() ? SKIP_INTERVAL : SECOND);
-        every(SECOND, "lock out the releases that cannot skip entries", this::storeVersionOfSkips);
         every(SECOND, "check that the member is alive", () -> checkAlive(server, division));
         every(AccessFilePoll.EVERY, "compare the access files", () -> AccessFilePoll.ask(division, options.access()));
         every(SECOND, "measure the WAL", storage::measureWal);
@@ -328,15 +324,6 @@ final class GroupStart {
             index.start();
         }
         return node;
-    }
-
-    /** The log does this for a skip that it stores itself. This is for one that came with a snapshot, a restore or a takeover. */
-    private void storeVersionOfSkips() {
-        try {
-            storage.log().requireStateVersion(members.skipped().stateVersion());
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
     }
 
     private void every(Duration interval, String action, Runnable task) {

@@ -1,5 +1,6 @@
 package io.walnut.node.raft.members;
 
+import io.walnut.node.raft.entry.SkipAttribute;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -61,7 +62,7 @@ record MemberList(
                 Boolean.parseBoolean(attributes.get("solitary")),
                 members,
                 UpgradeSchedule.decode(attributes.getOrDefault("upgrade", "")),
-                SkippedEntries.decode(attributes.getOrDefault("skipped", "")));
+                SkippedEntries.decode(attributes.getOrDefault(SkipAttribute.NAME, "")));
     }
 
     private static Member.State learner(String state) {

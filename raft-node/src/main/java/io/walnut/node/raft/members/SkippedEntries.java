@@ -1,8 +1,8 @@
 package io.walnut.node.raft.members;
 
+import io.walnut.node.raft.entry.SkipAttribute;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.wal.WalRecord;
-import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -49,11 +49,6 @@ public record SkippedEntries(List<Range> ranges) {
         return in(LogEntryProto.parseFrom(configuration.duplicate()));
     }
 
-    /** Returns the version of the state that a program must support so as not to apply these entries, or 0 if there are none. */
-    public int stateVersion() {
-        return ranges.isEmpty() ? 0 : StateVersion.SKIPPED_ENTRIES;
-    }
-
     /** Returns the range that includes an entry. */
     public Optional<Range> find(long index) {
         for (Range range : ranges) {
@@ -93,7 +88,7 @@ public record SkippedEntries(List<Range> ranges) {
 
     /** Returns the attribute of each peer in a configuration entry. See {@link MemberList}. */
     public String attribute() {
-        return "skipped=" + ranges.stream().map(Range::toString).collect(Collectors.joining(","));
+        return SkipAttribute.NAME + "=" + ranges.stream().map(Range::toString).collect(Collectors.joining(","));
     }
 
     static SkippedEntries decode(String text) {

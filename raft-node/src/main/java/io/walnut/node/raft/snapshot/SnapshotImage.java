@@ -1,6 +1,7 @@
 package io.walnut.node.raft.snapshot;
 
 import com.google.common.io.ByteStreams;
+import io.walnut.node.raft.entry.SkipAttribute;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.UnsupportedVersionException;
@@ -30,6 +31,7 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 
 /**
  * The fields of a snapshot's file {@code image}, except the state, which is only streamed:
@@ -38,13 +40,14 @@ import java.util.zip.CheckedOutputStream;
  *  "WSN1" | term u64 | index u64 | needed LSN u64
  *         | configuration: length u32, LogEntryProto
  *         | segments: count u32, then each: name length u16, name; ascending
- *         | in "WSN2": index files, in the same form
+ *         | from "WSN2" on: index files, in the same form
  *         | state: everything up to the last 4 bytes
  *         | CRC32C u32 over everything before it
  * </pre>
  *
  * Big endian. The fourth byte is the version; later versions must keep the first three and the checksum. Version 2
- * is written only if there are index files, so that older nodes can read snapshots until then.
+ * is written only if there are index files, so that older nodes can read snapshots until then. Version 3 has the same layout, and is
+ * written if the configuration lists skipped entries, which older programs would replay or lose.
  *
  * @param neededLsn the lowest LSN that the state needs, or {@code Long.MAX_VALUE} if it needs none
  * @param configuration the serialized configuration entry in force, or empty if none has been applied yet
@@ -61,6 +64,7 @@ public record SnapshotImage(
     public static final String FILE_NAME = "image";
     private static final int MAGIC = 0x57534e31; // "WSN1"
     private static final int MAGIC_WITH_INDEX = MAGIC + 1;
+    private static final int MAGIC_WITH_SKIPS = MAGIC + 2;
     private static final int BUFFER_BYTES = 1 << 16;
 
     public SnapshotImage {
@@ -101,13 +105,21 @@ public record SnapshotImage(
         }
     }
 
+    private int magic() throws IOException {
+        if (SkipAttribute.isIn(LogEntryProto.parseFrom(configuration.duplicate()))) {
+            return MAGIC_WITH_SKIPS;
+        }
+        return indexFiles.isEmpty() ? MAGIC : MAGIC_WITH_INDEX;
+    }
+
     /** Writes the fields of {@code head}, and then {@code state}. The file is synced on return. */
     static void write(Path file, SnapshotImage head, ReplicatedState.Capture state) throws IOException {
         CRC32C crc = new CRC32C();
         try (OutputStream raw = new BufferedOutputStream(
                 Files.newOutputStream(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), BUFFER_BYTES)) {
             DataOutputStream out = new DataOutputStream(new CheckedOutputStream(raw, crc));
-            out.writeInt(head.indexFiles.isEmpty() ? MAGIC : MAGIC_WITH_INDEX);
+            int magic = head.magic();
+            out.writeInt(magic);
             out.writeLong(head.term);
             out.writeLong(head.index);
             out.writeLong(head.neededLsn);
@@ -115,7 +127,7 @@ public record SnapshotImage(
             out.writeInt(configuration.length);
             out.write(configuration);
             writeNames(out, head.segments);
-            if (!head.indexFiles.isEmpty()) {
+            if (magic != MAGIC) {
                 writeNames(out, head.indexFiles);
             }
             state.writeTo(out);
@@ -196,11 +208,11 @@ public record SnapshotImage(
     private static DataInputStream verified(Path file, FileChannel channel) throws IOException {
         long end = channel.size() - Integer.BYTES;
         int magic = end >= Integer.BYTES && intAt(channel, end) == crc(channel, end) ? intAt(channel, 0) : 0;
-        if (magic >>> Byte.SIZE == MAGIC >>> Byte.SIZE && magic > MAGIC_WITH_INDEX) {
+        if (magic >>> Byte.SIZE == MAGIC >>> Byte.SIZE && magic > MAGIC_WITH_SKIPS) {
             throw new UnsupportedVersionException(file + ": the snapshot has version " + (magic - MAGIC + 1)
-                    + ", but this program reads versions 1 and 2; use a newer Walnut");
+                    + ", but this program reads versions 1 to 3; use a newer Walnut");
         }
-        if (magic != MAGIC && magic != MAGIC_WITH_INDEX) {
+        if (magic < MAGIC || magic > MAGIC_WITH_SKIPS) {
             throw new WalCorruptException(file + ": the snapshot is damaged: its checksum or its format is wrong");
         }
         return new DataInputStream(new BufferedInputStream(range(channel, 0, end), BUFFER_BYTES));

@@ -3,6 +3,7 @@ package io.walnut.node.raft.storage;
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.AppendTraces;
 import io.walnut.node.raft.entry.Entry;
+import io.walnut.node.raft.entry.SkipAttribute;
 import io.walnut.node.raft.state.Submission;
 import io.walnut.node.raft.storage.VisibleEntries.Bounds;
 import io.walnut.node.raft.vote.VoteStore;
@@ -26,7 +27,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
-import java.util.function.ToIntFunction;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
@@ -98,8 +98,6 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
 
     /** Passes a configuration entry to Ratis. Set when the log is opened. */
     private volatile Consumer<LogEntryProto> onConfiguration = _ -> {};
-
-    private volatile ToIntFunction<LogEntryProto> versionOfConfiguration = _ -> 0;
 
     private WalRaftLog(
             RaftLogSeam.Division division,
@@ -277,7 +275,8 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
         try {
             long version = neededVersion(entry);
             if (version >= StateVersion.OLDER_RELEASES_REFUSED && version <= StateVersion.latest()) {
-                requireStateVersion((int) version);
+                // This is the proposer's thread, which a stopping node interrupts.
+                CriticalSection.run(() -> votes.requireStateVersion((int) version));
             }
         } catch (IOException e) {
             // The WAL is untouched whatever the cause, so a follower can refuse the entry as on a full disk.
@@ -287,26 +286,13 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
 
     private long neededVersion(Entry entry) throws IOException {
         if (entry.kind() == LogEntryBodyCase.CONFIGURATIONENTRY) {
-            return versionOfConfiguration.applyAsInt(entry.parse());
+            return SkipAttribute.isIn(entry.parse()) ? StateVersion.SKIPPED_ENTRIES : 0;
         }
         return entry.size() > MAX_UPGRADE_ENTRY_BYTES
                 ? 0
                 : EntryBytes.command(entry.bytes())
                         .map(Command.Upgrade::versionIn)
                         .orElse(0L);
-    }
-
-    /** Sets how to find the version of the state that a configuration entry needs, or 0. Call it before the first append. */
-    public void setVersionOfConfiguration(ToIntFunction<LogEntryProto> version) {
-        versionOfConfiguration = version;
-    }
-
-    /** Makes the releases that do not support this version of the state refuse the directory. Durable on return. */
-    public void requireStateVersion(int version) throws IOException {
-        if (version > votes.stateVersion()) {
-            // This may be a proposer's thread, which a stopping node interrupts.
-            CriticalSection.run(() -> votes.requireStateVersion(version));
-        }
     }
 
     /** Returns the highest version of the state, from 4 on, that an entry of this log has needed, committed or not; otherwise 0. */

@@ -192,7 +192,7 @@ class SnapshotTransferTest {
 
     @Test
     void aNewerImageIsRefusedAsNewerAndKept() throws Exception {
-        ByteBuffer image = ByteBuffer.wrap(Files.readAllBytes(file(0))).put(3, (byte) '3');
+        ByteBuffer image = ByteBuffer.wrap(Files.readAllBytes(file(0))).put(3, (byte) '4');
         int end = image.limit() - Integer.BYTES;
         Files.write(
                 file(0),
@@ -207,7 +207,7 @@ class SnapshotTransferTest {
         assertThat(store.isOutdated()).isFalse();
         assertThatThrownBy(new SnapshotStore(directory)::open)
                 .isInstanceOf(UnsupportedVersionException.class)
-                .hasMessageContaining("version 3");
+                .hasMessageContaining("version 4");
         assertThat(file(0)).exists();
     }
 
