@@ -1,6 +1,11 @@
 package io.walnut.node.raft.health;
 
+import com.google.common.base.Throwables;
+import io.walnut.node.raft.state.ApplyFailedException;
+import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -10,6 +15,7 @@ import org.slf4j.LoggerFactory;
 /** Reports once that the member has failed, because the process would otherwise continue to run without a working member. */
 public final class Watchdog {
     private static final Logger LOG = LoggerFactory.getLogger(Watchdog.class);
+    private static final Duration PROOF_TIME = Duration.ofSeconds(30);
 
     private enum State {
         ARMED,
@@ -38,6 +44,17 @@ public final class Watchdog {
 
     /** Reports the failure in a separate thread, unless one was reported before or {@link #disarm} was called. Thread-safe. */
     public void fail(Throwable cause) {
+        if (Throwables.getCausalChain(cause).stream().skip(1).anyMatch(ApplyFailedException.class::isInstance)) {
+            // Another thread has met the failed state. The applying thread reports it, once it has stored the proof for
+            // a skip.
+            CompletableFuture.delayedExecutor(PROOF_TIME.toMillis(), TimeUnit.MILLISECONDS)
+                    .execute(() -> report(cause));
+        } else {
+            report(cause);
+        }
+    }
+
+    private void report(Throwable cause) {
         firstCause.compareAndSet(null, cause);
         if (state.compareAndSet(State.ARMED, State.FAILED)) {
             LOG.error("node={} the Raft member has failed permanently", nodeId, cause);
