@@ -2,6 +2,7 @@ package io.walnut.node.retention;
 
 import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.keys.TopicTrims;
+import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
@@ -309,6 +310,9 @@ public final class RetentionScheduler implements AutoCloseable {
             new KeyCompaction(pages, hidden::hiding, this::applyCompaction, bounds, logId, clock, unstoredHolds)
                     .run(scheduled);
         } catch (IOException e) {
+            if (scheduled && e instanceof LogDeletedException) {
+                return;
+            }
             throw new UncheckedIOException("cannot compact the log with the id " + logId + ": " + e.getMessage(), e);
         }
     }
