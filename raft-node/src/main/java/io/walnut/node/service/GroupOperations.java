@@ -194,8 +194,9 @@ public final class GroupOperations {
                 .filter(log -> isRoster(log) && call.may(ServiceOperation.DESCRIBE, log.name()));
     }
 
-    private ConsumerGroup fromCursors(CallContext call, String name, Map<LogInfo, CursorState> states) {
-        long nowMs = replica.environment().millis();
+    private ConsumerGroup fromCursors(CallContext call, String name, Map<LogInfo, CursorState> states)
+            throws ServiceException {
+        long nowMs = leader.nowMs();
         Optional<LogInfo> roster = roster(call, name);
         Map<String, Boolean> alive = new TreeMap<>();
         roster.ifPresent(log ->
@@ -456,7 +457,7 @@ public final class GroupOperations {
      */
     public Map<String, Boolean> activity(CallContext call, Set<String> names) {
         Map<String, Boolean> active = new HashMap<>();
-        long nowMs = replica.environment().millis();
+        long nowMs = bestKnownTime();
         for (String name : names) {
             roster(call, name)
                     .ifPresent(log -> active.put(
@@ -475,5 +476,15 @@ public final class GroupOperations {
             }
         }
         return active;
+    }
+
+    /** Only the leader knows the time of the cluster. */
+    private long bestKnownTime() {
+        try {
+            leader.requireLeader();
+            return leader.nowMs();
+        } catch (ServiceException e) {
+            return replica.environment().millis();
+        }
     }
 }

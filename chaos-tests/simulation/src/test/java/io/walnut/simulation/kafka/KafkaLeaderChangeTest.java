@@ -5,14 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.simulation.Scheduler;
 import io.walnut.simulation.cluster.ScriptedGroup;
 import io.walnut.simulation.cluster.SimulatedNode;
-import io.walnut.simulation.cluster.SimulatedStore;
-import io.walnut.simulation.model.Model;
-import io.walnut.simulation.model.Situations;
 import io.walnut.simulation.model.WrittenRecord;
-import io.walnut.simulation.workload.Scene;
+import io.walnut.simulation.workload.CalmCluster;
 import io.walnut.simulation.workload.SimulatedClient;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.ProducerEpoch;
@@ -23,7 +19,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
 import org.apache.kafka.common.compress.Compression;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.ProduceRequest;
@@ -39,7 +34,6 @@ class KafkaLeaderChangeTest {
     Path directory;
 
     private ScriptedGroup group;
-    private Scene scene;
     private KafkaNetwork network;
     private BrokerConnections brokers;
 
@@ -81,7 +75,7 @@ class KafkaLeaderChangeTest {
             elect(0);
             assertThat(givenUp).isNotDone();
             assertThat(givenUp.get()).map(BrokerConnections::errorOf).contains(Errors.NOT_ENOUGH_REPLICAS);
-            assertThat(scene.model.find(LOG).orElseThrow().live()).isEmpty();
+            assertThat(group.model.find(LOG).orElseThrow().live()).isEmpty();
         });
     }
 
@@ -140,28 +134,12 @@ class KafkaLeaderChangeTest {
         group.elect(group.nodes.get(node));
     }
 
-    /** Also sets up, because JUnit calls each method in another thread, and a scheduler belongs to one. */
     private void run(SimulatedClient.Task task) throws IOException {
-        try (var scheduler = new Scheduler(1);
-                var opened = new ScriptedGroup(
-                        scheduler,
-                        new SimulatedStore(scheduler),
-                        new Model(new Situations(), scheduler::say),
-                        new UUID(0, 1).toString(),
-                        Map.of(),
-                        directory)) {
-            group = opened;
-            scene = new Scene(group);
-            scene.calm = true;
+        CalmCluster.run(directory, scene -> {
+            group = scene.group;
             network = new KafkaNetwork(scene);
             brokers = new BrokerConnections(network, "The producer");
-            for (SimulatedNode node : group.nodes) {
-                node.start();
-            }
-            scheduler.runFor(Duration.ofSeconds(2));
-            elect(0);
-            brokers.client.start(scheduler.random(), task);
-            scene.awaitClients();
-        }
+            brokers.client.start(scene.scheduler.random(), task);
+        });
     }
 }
