@@ -6,6 +6,7 @@ import com.google.common.util.concurrent.Uninterruptibles;
 import io.walnut.node.raft.GroupWrites;
 import io.walnut.node.raft.simulation.Machines.Running;
 import io.walnut.node.simulation.BrokenRule;
+import io.walnut.wal.io.FaultyStorage;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -62,8 +63,12 @@ final class Clients implements AutoCloseable {
             var _ = (staged ? writes.stage(List.of(command), null) : writes.submit(command))
                     .whenComplete(submission::answered);
         }
-        if (staged) {
-            writes.sync();
+        try {
+            if (staged) {
+                writes.sync();
+            }
+        } catch (FaultyStorage.Crash _) {
+            // The power has failed while this thread was doing the leader's write.
         }
     }
 

@@ -71,6 +71,12 @@ final class Operator implements AutoCloseable {
         }
     }
 
+    /** Waits for the answer, which may be a refusal. */
+    void drain(Running leader, String id) {
+        change(leader, "drain " + id, changes -> changes.drain(id));
+        close();
+    }
+
     void takeSnapshot(Running member) {
         begin("take a snapshot at " + member.id(), member.node()::takeSnapshot);
     }

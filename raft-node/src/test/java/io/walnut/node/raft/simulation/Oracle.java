@@ -238,7 +238,7 @@ final class Oracle {
         return "command " + number(command.text()) + " as entry " + command.lsn();
     }
 
-    private static Set<String> voters(RaftGroupNode node) {
+    static Set<String> voters(RaftGroupNode node) {
         return node.division().getRaftConf().getCurrentPeers().stream()
                 .map(peer -> peer.getId().toString())
                 .collect(Collectors.toSet());

@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Queue;
 import java.util.Random;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.BooleanSupplier;
@@ -54,6 +55,7 @@ final class RaftRun {
                 takeSteps(steps);
             }
             awaitProgress("after the faults");
+            drainWithoutAMinority();
             long term = machines.running().stream()
                     .mapToLong(member -> member.node().term())
                     .max()
@@ -99,6 +101,27 @@ final class RaftRun {
             }
         }
         startAll();
+    }
+
+    /** "The leader refuses a change that would leave no healthy majority", says docs/operate/members.md. */
+    private void drainWithoutAMinority() throws IOException {
+        Running leader = machines.latestLeader().orElse(null);
+        if (leader == null) {
+            return;
+        }
+        Set<String> voters = Oracle.voters(leader.node());
+        List<Machine> followers = machines.all().stream()
+                .filter(machine ->
+                        voters.contains(machine.id()) && !machine.id().equals(leader.id()))
+                .toList();
+        List<Machine> down = followers.subList(0, (voters.size() - 1) / 2);
+        cutPower(down);
+        operator.drain(leader, followers.getLast().id());
+        Set<String> left = Oracle.voters(leader.node());
+        BrokenRule.check(
+                2 * ids(down).stream().filter(left::contains).count() < left.size(),
+                "a change leaves a healthy majority",
+                () -> "the voters are " + left + ", of which " + ids(down) + " are down");
     }
 
     private void step(Random choice) throws IOException {
