@@ -82,6 +82,8 @@ final class FinalChecks {
                     .filter(Objects::nonNull)
                     .toList();
             check(log.stableOffset() == log.end, "every transaction ends", () -> log.name);
+            // queues.md: with --keep-unfinished, "retention stops at the first unfinished job". Bug:
+            // retention-waits-for-any-queue.
             check(
                     live.size() <= maxRecords || scene.model.queues.mayHoldRetention(log),
                     "retention takes effect",

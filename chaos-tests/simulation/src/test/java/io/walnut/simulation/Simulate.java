@@ -91,7 +91,8 @@ public final class Simulate {
                 System.out.println("-Dwalnut.world=" + world + " " + shrunk.report() + "\n"
                         + Throwables.getStackTraceAsString(shrunk.failure()));
             } else if (run.failure() != null) {
-                System.out.println("Seed " + (seed - 1) + " also breaks the rule \"" + run.rule() + "\".");
+                System.out.println("Seed " + (seed - 1) + " also breaks the rule "
+                        + run.failure().getMessage());
             }
         }
         System.out.printf(

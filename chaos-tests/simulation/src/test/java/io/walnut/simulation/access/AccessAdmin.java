@@ -132,16 +132,13 @@ final class AccessAdmin {
                         List.of(
                                 "*",
                                 "*",
-                                "u",
-                                "u*",
-                                "u/*",
-                                "u/0",
-                                "u/1",
-                                "v",
-                                "v*",
-                                "a",
                                 "t",
+                                "t*",
                                 "t/*",
+                                "t/0",
+                                "t/1",
+                                "a",
+                                "a*",
                                 "_kafka/groups/g",
                                 "_kafka/transactions/stream-*")),
                 verbs.isEmpty() || random.nextInt(8) == 0
@@ -165,8 +162,8 @@ final class AccessAdmin {
                 switch (type) {
                     case TOPIC ->
                         allows
-                                ? List.of("*", "*", "u", "u/*", "u*", "u/0", "v", "v*", "t", "t/*")
-                                : List.of("u", "u/0", "u/1", "u/*", "v", "v.dead-letters", "t", "t/0", "t/1");
+                                ? List.of("*", "*", "t", "t/*", "t*", "t/0", "a", "a*")
+                                : List.of("t", "t/0", "t/1", "t/*", "a", "a.dead-letters");
                     case GROUP -> List.of("*", "g", "h");
                     case TRANSACTIONAL_ID -> List.of("*", "stream-1", "stream-*");
                     case CLUSTER -> List.of(Acl.CLUSTER);

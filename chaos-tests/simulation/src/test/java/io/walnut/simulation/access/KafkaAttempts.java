@@ -64,25 +64,25 @@ final class KafkaAttempts {
                 attempt(
                         own,
                         Attempt.Kind.CHANGE,
-                        rights -> rights.on(Effect.APPEND, own),
+                        rights -> rights.onPartition(Effect.APPEND, own),
                         _ -> produce(partitionOf(own)));
             case 1 ->
                 attempt(
                         log,
                         Attempt.Kind.LOCAL_READ,
-                        rights -> rights.on(Effect.READ, log),
+                        rights -> rights.onPartition(Effect.READ, log),
                         _ -> fetch(log, partition));
             case 2 ->
                 attempt(
                         log,
                         Attempt.Kind.LOCAL_READ,
-                        rights -> rights.on(Effect.DESCRIBE, log),
+                        rights -> rights.onPartition(Effect.DESCRIBE, log),
                         _ -> listOffsets(partition));
             case 3 ->
                 attempt(
                         log,
                         Attempt.Kind.LOCAL_READ,
-                        rights -> rights.on(Effect.READ, log),
+                        rights -> rights.onPartition(Effect.READ, log),
                         _ -> describeProducers(partition));
             case 4 ->
                 attempt(
@@ -115,8 +115,8 @@ final class KafkaAttempts {
                 log,
                 Attempt.Kind.CHANGE,
                 rights -> rights.onGroup(Operation.READ, "h")
-                        .and(rights.on(Effect.READ, log))
-                        .and(rights.on(Effect.CONSUME, log)),
+                        .and(rights.onPartition(Effect.READ, log))
+                        .and(rights.onPartition(Effect.CONSUME, log)),
                 node -> {
                     var data = new ShareFetchRequestData()
                             .setGroupId("h")
@@ -124,7 +124,7 @@ final class KafkaAttempts {
                             .setMaxRecords(1)
                             .setMaxBytes(1000);
                     var topic = new ShareFetchRequestData.FetchTopic()
-                            .setTopicId(port(node).topicId(id));
+                            .setTopicId(port(node).topicId(id, log));
                     topic.partitions().add(new ShareFetchRequestData.FetchPartition());
                     data.topics().add(topic);
                     return new ShareFetchRequest(data, (short) 1);

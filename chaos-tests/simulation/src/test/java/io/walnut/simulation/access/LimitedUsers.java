@@ -15,6 +15,7 @@ import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelDeletions;
 import io.walnut.simulation.workload.Activity;
+import io.walnut.simulation.workload.Administration;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
@@ -33,8 +34,7 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
- * A client with a token and a user with a password, whose rights change during the run. They read all logs, but change only their own,
- * so that a refusal can be seen to change nothing.
+ * A client with a token and a user with a password, whose rights change during the run. They try every call on the shared logs.
  */
 public final class LimitedUsers implements Activity {
     private static final String NUMBERED = "w";
@@ -105,27 +105,17 @@ public final class LimitedUsers implements Activity {
         if (random.nextInt(4) == 0) {
             fillGap(random);
         }
-        if (random.nextInt(3) == 0) {
+        if (random.nextBoolean()) {
             recover(random);
         }
     }
 
     private void prepareLogs(RandomGenerator random) throws Exception {
         Map<Setting, Long> settings = Map.of(Setting.COMPACT_BY_KEY, 1L);
-        boolean replace = model.find(ServiceAttempts.LOG)
-                .filter(log -> log.sealed || log.writerEpoch > 0)
-                .isPresent();
         long requestId = random.nextLong();
+        var _ = owner.call((node, call) -> node.service().logs().create(call, ServiceAttempts.LOG, settings, true));
         var _ = owner.call((node, call) -> {
-            if (replace) {
-                node.service().logs().delete(call, ServiceAttempts.LOG, Command.ANY_LOG, false);
-            }
-            if (model.find(ServiceAttempts.LOG).isEmpty()) {
-                var _ = node.service().logs().create(call, ServiceAttempts.LOG, settings, true);
-            }
-            if (model.find(ServiceAttempts.TOPIC + "/0").isEmpty()) {
-                node.service().topics().create(call, ServiceAttempts.TOPIC, 2, settings, requestId);
-            }
+            node.service().topics().create(call, ServiceAttempts.TOPIC, 2, settings, requestId);
             return true;
         });
     }
@@ -171,14 +161,19 @@ public final class LimitedUsers implements Activity {
                 .filter(deleted -> deleted.name().equals(name))
                 .toList();
         if (!all.isEmpty()) {
-            String lacking = Scene.pick(random, List.of("", "", "read", "delete", "create"));
-            var rule = new Rights.FileRule(
-                    "anyone",
-                    name + Scene.pick(random, List.of("", "", "*", "/0")),
-                    Stream.of("read", "delete", "create")
-                            .filter(verb -> !verb.equals(lacking))
-                            .toList());
-            make(random, admin.write(List.of(rule)), service.recovering(random, Scene.pick(random, all)));
+            String as = random.nextBoolean() ? name : Administration.otherName(name);
+            String lacking = Scene.pick(random, List.of("", "", "read", "delete", "create", "append"));
+            String lacks = random.nextBoolean() ? name : as;
+            List<Rights.FileRule> rules = Stream.of(name, as)
+                    .distinct()
+                    .map(each -> new Rights.FileRule(
+                            "anyone",
+                            each + Scene.pick(random, List.of("", "", "", "/*", "/0")),
+                            Stream.of("read", "delete", "create", "append", "consume", "alter")
+                                    .filter(verb -> !each.equals(lacks) || !verb.equals(lacking))
+                                    .toList()))
+                    .toList();
+            make(random, admin.write(rules), service.recovering(random, Scene.pick(random, all), as));
         }
     }
 

@@ -113,7 +113,9 @@ final class Rights {
         return group.model.find(name, index).isPresent()
                 ? List.of(name)
                 : new ModelTopic(group, name)
-                        .partitionsAt(index).stream().map(log -> log.nameAt(index)).toList();
+                        .partitionsAt(index).stream()
+                                .map(log -> log.nameAt(index))
+                                .toList();
     }
 
     /** For a call that needs a permission on a log, or on each partition of a topic. */
@@ -123,6 +125,12 @@ final class Rights {
             return mayOnNew(effect, name) || mayOnNew(effect, name + "/0") ? Verdict.EITHER : Verdict.REFUSED;
         }
         return Verdict.of(logs.stream().allMatch(log -> may(effect, log)));
+    }
+
+    /** To Kafka's clients, a single log is partition 0. */
+    Verdict onPartition(Effect effect, String log) {
+        String single = log.replaceFirst("/0$", "");
+        return on(effect, group.model.find(single, index).isPresent() ? single : log);
     }
 
     /** For a call that needs a permission on one partition, or on all. */
@@ -140,8 +148,9 @@ final class Rights {
         return Verdict.of(logs.stream()
                 .allMatch(log -> decide(
                         effect,
-                        log.name,
-                        ModelTopic.of(group, log.name, deletedIndex - 1).orElse(log.name))));
+                        log.nameAt(deletedIndex),
+                        ModelTopic.of(group, log.nameAt(deletedIndex), deletedIndex - 1)
+                                .orElse(log.nameAt(deletedIndex)))));
     }
 
     /** For a log that does not exist, and would be a partition if it has a number. */
@@ -192,7 +201,9 @@ final class Rights {
 
     List<String> visibleLogs() {
         return group.model.allLogs().stream()
-                .filter(log -> log.existsAt(index)).map(log -> log.nameAt(index)).filter(name -> may(Effect.DESCRIBE, name))
+                .filter(log -> log.existsAt(index))
+                .map(log -> log.nameAt(index))
+                .filter(name -> may(Effect.DESCRIBE, name))
                 .sorted()
                 .toList();
     }

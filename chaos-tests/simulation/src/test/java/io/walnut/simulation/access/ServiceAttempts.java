@@ -47,8 +47,8 @@ import java.util.stream.Stream;
 
 /** The calls of the service layer, each with the permissions that it needs. */
 record ServiceAttempts(Scene scene) {
-    static final String TOPIC = "u";
-    static final String LOG = "v";
+    static final String TOPIC = Scene.TOPIC;
+    static final String LOG = "a";
     static final String LETTERS = LOG + ".dead-letters";
     static final String SHARE_GROUP = "g";
     private static final String CURSOR = "own";
@@ -251,7 +251,9 @@ record ServiceAttempts(Scene scene) {
                                 (service, call) -> service.topics().delete(call, TopicName.of(name))),
                         change(
                                 "deletes the partitions",
-                                rights -> rights.on(Effect.DELETE, TOPIC),
+                                rights -> rights.logsOf(TOPIC).contains(TOPIC)
+                                        ? Verdict.EITHER
+                                        : rights.on(Effect.DELETE, TOPIC),
                                 (service, call) -> service.topics().deletePartitions(call, TOPIC, ANY)),
                         change(
                                 "creates an internal log",
@@ -269,29 +271,40 @@ record ServiceAttempts(Scene scene) {
     }
 
     /** See "Permissions" in docs/operate/recovery.md. A purge of a log that is gone already succeeds, and changes nothing. */
-    Attempt recovering(RandomGenerator random, ModelDeletions.Deleted deleted) {
+    Attempt recovering(RandomGenerator random, ModelDeletions.Deleted deleted, String as) {
         String name = deleted.name();
         ModelLog first = deleted.logs().getFirst();
         long index = first.deletedIndex;
         Function<Rights, Verdict> deletes =
                 rights -> first.purgeWasDue ? Verdict.EITHER : rights.onDeleted(Effect.DELETE, deleted.logs(), index);
         if (random.nextInt(3) == 0) {
-            return change("purges " + name, deletes, (service, call) -> {
-                scene.model.deletions.purgedByHand.add(first);
-                service.deletedLogs().purge(call, name, first.id);
-            });
+            return change(
+                    "purges " + name,
+                    deletes,
+                    (service, call) -> scene.recover(service, call, name, first, null, false, "user"));
         }
-        boolean taken = !new ModelTopic(scene.group, name).logs().isEmpty();
+        boolean taken = !new ModelTopic(scene.group, as).logs().isEmpty();
+        List<String> oldNames = deleted.logs().stream().map(log -> log.name).toList();
+        List<Effect> needed = as.equals(name) ? List.of(Effect.CREATE) : List.of(Effect.CREATE, Effect.APPEND);
+        // The manual asks for more if settings go, or if cursors and settings get another name.
+        boolean mayNeedMore = deleted.logs().stream()
+                .anyMatch(log -> log.setting(Setting.MAX_AGE_MS) > 0
+                        || log.setting(Setting.IDLE_SEAL_MS) > 0
+                        || (!as.equals(name)
+                                && (log.sealed || !log.cursors.isEmpty() || log.alteredIndex > log.createdIndex)));
         return change(
-                "brings back " + name,
+                "brings back " + name + " as " + as,
                 rights -> deletes.apply(rights)
                         .and(rights.onDeleted(Effect.READ, deleted.logs(), index))
                         .and(
                                 taken
                                         ? Verdict.EITHER
-                                        : Verdict.of(deleted.logs().stream()
-                                                .allMatch(log -> rights.mayOnNew(Effect.CREATE, log.name)))),
-                (service, call) -> service.deletedLogs().undelete(call, name, first.id, name, false));
+                                        : Verdict.of(oldNames.stream()
+                                                .allMatch(log -> needed.stream()
+                                                        .allMatch(effect -> rights.mayOnNew(
+                                                                effect, as + log.substring(name.length()))))))
+                        .and(mayNeedMore ? Verdict.EITHER : Verdict.ALLOWED),
+                (service, call) -> scene.recover(service, call, name, first, as, false, "user"));
     }
 
     private Attempt consuming(RandomGenerator random) {
@@ -378,7 +391,7 @@ record ServiceAttempts(Scene scene) {
 
     private Attempt reading(RandomGenerator random) {
         String log = anyLog(random);
-        String name = Scene.pick(random, List.of(TOPIC, Scene.TOPIC, log));
+        String name = Scene.pick(random, List.of(TOPIC, log));
         String id = "stream-" + (1 + random.nextInt(2));
         Function<Rights, Verdict> reads = rights -> rights.on(Effect.READ, log);
         Function<Rights, Verdict> describes = rights -> rights.on(Effect.DESCRIBE, log);

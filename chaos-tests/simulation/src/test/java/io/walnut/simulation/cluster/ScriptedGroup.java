@@ -4,6 +4,8 @@ import com.google.common.io.Closer;
 import io.walnut.node.raft.members.UpgradeSchedule;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.simulation.model.Model;
+import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.command.Command;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -36,6 +38,9 @@ public final class ScriptedGroup implements Closeable {
 
     /** Runs in each thread of a node that is about to propose a command, and may block it. */
     public Consumer<ByteBuffer> beforeProposal = _ -> {};
+
+    /** The thread that has proposed the last committed command. */
+    public Thread proposer;
 
     /** Counts the elections, and the changes of a node's connection. */
     public long changes;
@@ -100,6 +105,16 @@ public final class ScriptedGroup implements Closeable {
 
     public Committed entry(long index) {
         return committed.get(Math.toIntExact(index));
+    }
+
+    /** Returns null for the first entry of a term. */
+    public Command command(long index) {
+        ByteBuffer encoded = entry(index).command();
+        try {
+            return encoded == null ? null : Command.decode(encoded.duplicate());
+        } catch (MalformedException e) {
+            throw new IllegalStateException(e);
+        }
     }
 
     public long commitIndex() {

@@ -56,7 +56,7 @@ final class ScriptedMember implements RaftMember {
     private boolean applyDue;
     private boolean maintenanceDue;
 
-    private record Proposal(ByteBuffer command, boolean sent, CompletableFuture<Applied> answer) {}
+    private record Proposal(ByteBuffer command, boolean sent, CompletableFuture<Applied> answer, Thread proposer) {}
 
     ScriptedMember(ScriptedGroup group, SimulatedNode node) throws IOException {
         this.group = group;
@@ -111,6 +111,7 @@ final class ScriptedMember implements RaftMember {
     void commit(int count) {
         for (int i = 0; i < count; i++) {
             Proposal next = proposals.remove();
+            group.proposer = next.proposer;
             group.commit(term, group.scheduler.millis(), next.command);
             unanswered.put(group.commitIndex(), next.answer);
         }
@@ -215,7 +216,7 @@ final class ScriptedMember implements RaftMember {
         ByteBuffer command = ByteBuffer.allocate(
                 parts.stream().mapToInt(ByteBuffer::remaining).sum());
         parts.forEach(part -> command.put(part.duplicate()));
-        proposals.add(new Proposal(command.flip(), isConnected(), new CompletableFuture<>()));
+        proposals.add(new Proposal(command.flip(), isConnected(), new CompletableFuture<>(), Thread.currentThread()));
         group.commitSoon();
         return proposals.getLast().answer;
     }

@@ -87,7 +87,9 @@ final class BatchSender {
             List<WrittenRecord> records = newRecords(random, log);
             WrittenRecord before =
                     pending.isEmpty() ? null : pending.getLast().records.getFirst();
-            scene.model.promises.whenAppended(records.getFirst(), appended.andThen(record -> judge(record, before)));
+            int sequenceBefore = pending.isEmpty() ? 0 : pending.getLast().sequence;
+            scene.model.promises.whenAppended(
+                    records.getFirst(), appended.andThen(record -> judge(record, before, sequenceBefore)));
             pending.add(new SentBatch(
                     records, nextSequences.getOrDefault(log, 0), request(log, records, Scene.pick(random, CODECS))));
         }
@@ -126,7 +128,8 @@ final class BatchSender {
                                     || !mustContinue
                                     || repeatedIn.contains(log)
                                     || reusedIn.contains(log)
-                                    || mayBePinned,
+                                    || mayBePinned
+                                    || wasRestarted(log),
                             "a Kafka producer continues its sequence",
                             answer::errorMessage);
                     if (error != Errors.UNKNOWN_PRODUCER_ID
@@ -144,6 +147,13 @@ final class BatchSender {
         return pending.isEmpty() ? Errors.NONE : Errors.REQUEST_TIMED_OUT;
     }
 
+    /** "Idle producers" in docs/reference/errors.md: under another name, a log's producers "begin at sequence 0". */
+    private boolean wasRestarted(String log) {
+        return scene.model
+                .partitionSince(log, -1)
+                .anyMatch(each -> each.producers.hasRestarted(producer.producerId(), producer.epoch()));
+    }
+
     /** Kafka's records always have a time, and never a time to live. Few lack a key, because a compacted log refuses those. */
     private List<WrittenRecord> newRecords(RandomGenerator random, String log) {
         List<WrittenRecord> records = scene.calm
@@ -158,22 +168,27 @@ final class BatchSender {
                 .toList();
     }
 
-    private void judge(ModelRecord record, WrittenRecord before) {
+    private void judge(ModelRecord record, WrittenRecord before, int sequenceBefore) {
+        // errors.md: after an undelete, "a sequence from before is refused". The transaction can then only abort.
+        boolean refused = transactionalId != null
+                && scene.model.returns.mayRefuseAppend(
+                        record.log.name, producer.producerId(), producer.epoch(), sequenceBefore);
+        // kafka.md: such a client "must begin a new epoch when it gives up a batch". Bug: kafka-batch-overtakes.
         check(
                 before == null
+                        || refused
                         || reusedIn.contains(record.log.name)
                         || !scene.model.promises.copies(before).isEmpty(),
                 "no batch overtakes an earlier one",
                 () -> record + " precedes " + before);
-        long forgottenMs =
-                scene.scheduler.millis() - KafkaClients.idleTime(scene).toMillis();
+        // errors.md: once a log has forgotten them, Kafka's producers "continue their sequence instead" of being
+        // protected. Bug: kafka-retry-stored-again.
         for (ModelRecord copy : scene.model.promises.copies(record.payload)) {
             check(
                     !copy.log.equals(record.log)
                             || (transactionalId == null
-                                    && (copy.appendedMs
-                                                    <= forgottenMs + scene.model.clocks.slackSince(copy.appendedIndex)
-                                            || record.log.producers.evicted.contains(producer.producerId()))),
+                                    && record.log.producers.hasForgottenSince(
+                                            producer.producerId(), copy.appendedIndex)),
                     "a record is stored once",
                     () -> record + " repeats " + copy);
             repeatedIn.add(record.log.name);

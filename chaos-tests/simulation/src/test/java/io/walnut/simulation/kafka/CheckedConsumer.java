@@ -117,8 +117,7 @@ final class CheckedConsumer {
                 return from;
             }
             // The answer does not say from which log of this name it comes.
-            List<ModelLog> logs = model.named(name, local.entitled())
-                    .toList();
+            List<ModelLog> logs = model.partitionSince(name, local.entitled()).toList();
             if (error == Errors.OFFSET_OUT_OF_RANGE && !linearizable.everHeld(name, (log, _) -> log.start > from)) {
                 linearizable.failure(
                         name, from, ServiceException.of(ServiceException.Code.OFFSET_BEYOND_END, error.name()));
@@ -214,6 +213,7 @@ final class CheckedConsumer {
         for (AbstractResponse response : brokers.exchange(client.anyNode(random), List.of(request))) {
             if (BrokerConnections.errorOf(response) == Errors.NONE
                     && index == model.index()
+                    && model.find(name).isPresent()
                     && (timeMs < 0
                             || model.find(name)
                                     .orElseThrow()

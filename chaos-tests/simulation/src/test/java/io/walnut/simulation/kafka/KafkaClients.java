@@ -55,6 +55,11 @@ public final class KafkaClients implements Activity {
     }
 
     @Override
+    public List<Event> observations() {
+        return List.of(consumer.client.event(1, consumer::poll), consumer.client.event(1, consumer::listOffsets));
+    }
+
+    @Override
     public List<LogAction> preparations() {
         return List.of(streams.getFirst().client.on(streams.getFirst()::write));
     }

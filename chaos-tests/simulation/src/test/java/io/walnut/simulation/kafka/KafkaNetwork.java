@@ -4,6 +4,7 @@ import io.walnut.node.kafka.wire.CloseConnectionException;
 import io.walnut.node.kafka.wire.SocketlessPort;
 import io.walnut.node.service.cluster.LeadershipView;
 import io.walnut.simulation.cluster.SimulatedNode;
+import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
 import java.time.Duration;
@@ -115,8 +116,8 @@ final class KafkaNetwork {
             turn = turn.thenRunAsync(() -> port.close(id), server.node().environment::startVirtual);
         }
 
-        Uuid topicId(long firstLogId) {
-            return port.topicId(firstLogId);
+        Uuid topicId(ModelLog first) {
+            return port.topicId(first.id, first.name);
         }
 
         /** The result is empty if the connection fails. */

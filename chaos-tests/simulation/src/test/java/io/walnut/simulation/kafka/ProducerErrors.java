@@ -50,7 +50,7 @@ record ProducerErrors(Scene scene, long sinceIndex, long sinceNanos) {
             case INVALID_TXN_STATE, TRANSACTION_ABORTABLE -> refused(Reason.TRANSACTION_STATE);
             case INVALID_PRODUCER_ID_MAPPING -> !model.transactions.knows(producerId);
             case OUT_OF_ORDER_SEQUENCE_NUMBER -> refused(Reason.OUT_OF_SEQUENCE);
-            case UNKNOWN_PRODUCER_ID -> refused(Reason.OUT_OF_SEQUENCE) || model.pinnedIndex >= 0;
+            case UNKNOWN_PRODUCER_ID -> refused(Reason.OUT_OF_SEQUENCE) || model.pinnedProducers.contains(producerId);
             case INVALID_RECORD -> wasEver(log, ModelLog::isCompacted);
             case MESSAGE_TOO_LARGE -> wasEver(log, found -> found.setting(Setting.MAX_RECORD_BYTES) > 0);
             case POLICY_VIOLATION ->
@@ -68,6 +68,7 @@ record ProducerErrors(Scene scene, long sinceIndex, long sinceNanos) {
 
     private boolean wasEver(String log, Predicate<ModelLog> condition) {
         return scene.model
-                .named(log, sinceIndex).anyMatch(found -> condition.test(found) || found.alteredIndex > sinceIndex);
+                .partitionSince(log, sinceIndex)
+                .anyMatch(found -> condition.test(found) || found.alteredIndex > sinceIndex);
     }
 }

@@ -54,6 +54,7 @@ final class ShareConsumer {
     private final Map<ModelRecord, Lock> held = new LinkedHashMap<>();
     private KafkaNetwork.SimulatedConnection connection;
     private List<ModelLog> partitions;
+    private String firstName;
     private int epoch;
 
     enum Answer {
@@ -70,9 +71,9 @@ final class ShareConsumer {
     }
 
     /** The state of the cluster when a request was sent. */
-    record Moment(long timeMs, long term, int removals, String node) {
+    record Moment(long timeMs, long index, long term, int removals, String node) {
         /** For a lock about which the model knows nothing. */
-        static final Moment UNKNOWN = new Moment(0, -1, 0, "");
+        static final Moment UNKNOWN = new Moment(0, -1, -1, 0, "");
     }
 
     record Lock(ModelRecord record, long receipt, Moment asked) {}
@@ -134,7 +135,7 @@ final class ShareConsumer {
         if (hasSession()
                 && (!connection.server.node().equals(node)
                         || connection.server.hasCrashed()
-                        || !partitions.getFirst().exists())) {
+                        || !partitions.getFirst().existsAs(firstName))) {
             disconnect();
         }
         String name = hasSession() ? partitions.getFirst().name.replace("/0", "") : topic;
@@ -143,6 +144,7 @@ final class ShareConsumer {
             return false;
         }
         partitions = logs;
+        firstName = logs.getFirst().name;
         if (!hasSession()) {
             connection = network.new SimulatedConnection(client, node.running().orElseThrow());
             epoch = ShareRequestMetadata.INITIAL_EPOCH;
@@ -179,6 +181,7 @@ final class ShareConsumer {
     private Moment now() {
         return new Moment(
                 scene.scheduler.millis(),
+                model.index(),
                 scene.group.entry(scene.group.commitIndex()).term(),
                 group.removals,
                 connection.server.node().id);
@@ -188,7 +191,7 @@ final class ShareConsumer {
     private boolean isUndisturbedSince(Moment moment) {
         return now().term == moment.term
                 && now().removals == moment.removals
-                && now().timeMs + model.clocks.totalSlack() < moment.timeMs + LOCK_MS;
+                && now().timeMs + model.clocks.slackSince(moment.index) < moment.timeMs + LOCK_MS;
     }
 
     private Optional<JobState> jobOf(ModelRecord record) {
@@ -206,7 +209,7 @@ final class ShareConsumer {
     // ---- Fetches
 
     private void fetch(Map<ModelRecord, Answer> answers, int maxRecords, int maxBytes, int waitMs) throws Exception {
-        var topic = new ShareFetchRequestData.FetchTopic().setTopicId(connection.topicId(partitions.getFirst().id));
+        var topic = new ShareFetchRequestData.FetchTopic().setTopicId(connection.topicId(partitions.getFirst()));
         for (ModelLog log : partitions) {
             var partition = new ShareFetchRequestData.FetchPartition().setPartitionIndex(partitions.indexOf(log));
             ranges(answers, log)
@@ -331,7 +334,7 @@ final class ShareConsumer {
     /** @param strays whether to also acknowledge an offset that this member does not hold */
     private void acknowledge(Map<ModelRecord, Answer> answers, boolean closes, boolean strays) throws Exception {
         var topic = new ShareAcknowledgeRequestData.AcknowledgeTopic()
-                .setTopicId(connection.topicId(partitions.getFirst().id));
+                .setTopicId(connection.topicId(partitions.getFirst()));
         for (ModelLog log : partitions) {
             var partition =
                     new ShareAcknowledgeRequestData.AcknowledgePartition().setPartitionIndex(partitions.indexOf(log));
@@ -450,7 +453,8 @@ final class ShareConsumer {
             case RENEW ->
                 sameDelivery
                         && !job.ended()
-                        && (!job.locked() || job.dueMs() + model.clocks.totalSlack() >= asked.timeMs + LOCK_MS);
+                        && (!job.locked()
+                                || job.dueMs() + model.clocks.slackSince(asked.index) >= asked.timeMs + LOCK_MS);
         };
     }
 }

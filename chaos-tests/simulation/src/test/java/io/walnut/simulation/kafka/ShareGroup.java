@@ -93,8 +93,10 @@ public final class ShareGroup implements Activity {
     }
 
     void delivered(ModelRecord record) {
-        // A group reads all records of a partition that is added to its topic, also before the state stored topics.
-        boolean added = record.log.name.matches(".*/[1-9]\\d*") && model.topics.hasQueue(record.log, QUEUE);
+        // partitions.md: "A new partition has [...] the queues of its topic". Bug: share-group-begins-at-the-start.
+        boolean added = record.log.name.matches(".*/[1-9]\\d*")
+                && model.named(Scene.TOPIC + "/0").noneMatch(first -> first.createdIndex == record.log.createdIndex)
+                && model.topics.hasQueue(record.log, QUEUE);
         check(
                 added || record.visibleIndex > earliestStart.get(record.log),
                 "a share group begins at the end",

@@ -50,8 +50,8 @@ public final class Model {
     public final WrongClocks clocks = new WrongClocks();
     public final Situations situations;
 
-    /** The last entry that has pinned a transaction, or -1. */
-    public long pinnedIndex = -1;
+    /** The producers that have had a pinned transaction. */
+    public final Set<Long> pinnedProducers = new HashSet<>();
 
     /** The entry that has switched to stored topics. */
     public long storedTopicsIndex = ModelRecord.NEVER;
@@ -66,8 +66,6 @@ public final class Model {
 
     /** When the version of the state last changed. */
     long upgradedMs = Long.MIN_VALUE;
-
-    long upgradedIndex = -1;
 
     private final NavigableMap<Long, ModelLog> logs = new TreeMap<>();
     private final NavigableMap<Long, SortedMap<String, String>> access = new TreeMap<>(Map.of(-1L, new TreeMap<>()));
@@ -136,17 +134,24 @@ public final class Model {
     }
 
     public Optional<ModelLog> find(String name) {
-        return logs.values().stream().filter(log -> log.exists() && log.name.equals(name)).findAny();
+        return logs.values().stream().filter(log -> log.existsAs(name)).findAny();
     }
 
     /** Returns the log that has a name after the entry with an index. */
     public Optional<ModelLog> find(String name, long entryIndex) {
-        return logs.values().stream().filter(log -> log.existsAt(entryIndex, name)).findAny();
+        return logs.values().stream()
+                .filter(log -> log.existsAt(entryIndex, name))
+                .findAny();
     }
 
     /** Returns the logs that a name may have referred to since an index. */
     public Stream<ModelLog> named(String name, long sinceIndex) {
         return logs.values().stream().filter(log -> log.deletedIndex > sinceIndex && log.hasHadName(name, sinceIndex));
+    }
+
+    /** Like {@link #named(String, long)}, but for Kafka's clients, to which a single log is partition 0. */
+    public Stream<ModelLog> partitionSince(String name, long sinceIndex) {
+        return Stream.of(name, name.replaceFirst("/0$", "")).distinct().flatMap(each -> named(each, sinceIndex));
     }
 
     /** Returns all logs that ever had a name, oldest first. */
@@ -432,7 +437,8 @@ public final class Model {
             }
             case Command.InitTransactions init -> transactions.init(init, ((Result.Initialized) result).producer());
             case Command.JoinTransaction join -> transactions.join(join);
-            case Command.PinTransaction _ -> pinnedIndex = index;
+            case Command.PinTransaction pin ->
+                pinnedProducers.add(pin.producer().producerId());
             case Command.EndTransaction end -> transactions.end(end, result);
             case Command.ExpireTransactions expire -> transactions.expire(expire);
             case Command.OpenProducer open -> log(open.logId()).producers.open(open, (Result.Opened) result);
@@ -447,7 +453,6 @@ public final class Model {
                 });
             case Command.Upgrade upgrade -> {
                 upgradedMs = nowMs;
-                upgradedIndex = index;
                 if (versionBefore < StateVersion.STORED_TOPICS && topics.areStored()) {
                     storedTopicsIndex = index;
                     topics.switched(createdAsTopics);
@@ -521,6 +526,9 @@ public final class Model {
     private void configure(ModelLog log, Map<Setting, Long> changes) {
         if (changes.getOrDefault(Setting.MIN_COMPACTION_LAG_MS, 0L) > log.setting(Setting.MIN_COMPACTION_LAG_MS)) {
             log.lagRaisedMs = nowMs;
+        }
+        if (changes.containsKey(Setting.KEEP_DELETES_MS) || changes.containsKey(Setting.COMPACT_BY_KEY)) {
+            log.keepDeletesIndex = index;
         }
         log.settings.putAll(changes);
         log.alteredIndex = index;

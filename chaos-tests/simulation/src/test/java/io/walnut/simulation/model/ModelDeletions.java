@@ -71,8 +71,8 @@ public final class ModelDeletions {
         boolean taken = model.find(undelete.name()).isPresent()
                 || (deleted.partitions > 0
                         && IntStream.rangeClosed(0, deleted.partitions)
-                                .anyMatch(number ->
-                                        model.find(undelete.name() + "/" + number).isPresent()));
+                                .anyMatch(number -> model.find(undelete.name() + "/" + number)
+                                        .isPresent()));
         Grounds grounds = new Grounds().must(taken, Reason.LOG_EXISTS);
         return deleted.partitions > 0 ? grounds : grounds.and(model.topics.creation(undelete.name(), Map.of()));
     }

@@ -43,7 +43,7 @@ public final class ModelLimits {
      * began before then.
      */
     public boolean hasEvicted(String name) {
-        return model.named(name).anyMatch(log -> !log.producers.evicted.isEmpty());
+        return model.partitionSince(name, -1).anyMatch(log -> !log.producers.evicted.isEmpty());
     }
 
     /** Returns whether a new transactional id may have to wait for an eviction. */

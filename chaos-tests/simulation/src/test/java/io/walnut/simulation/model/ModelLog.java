@@ -41,6 +41,9 @@ public final class ModelLog {
     /** The last entry with which an import has given up its writer epoch, or -1. */
     public long unfencedIndex = -1;
 
+    /** The last entry that has changed whether or how long deletes are kept. */
+    public long keepDeletesIndex;
+
     long lagRaisedMs = Long.MIN_VALUE;
 
     /** Whether it is deleted, but can be brought back with all its records. */
@@ -105,6 +108,10 @@ public final class ModelLog {
 
     public boolean exists() {
         return deletedIndex == ModelRecord.NEVER;
+    }
+
+    public boolean existsAs(String any) {
+        return exists() && name.equals(any);
     }
 
     public boolean existsAt(long index) {

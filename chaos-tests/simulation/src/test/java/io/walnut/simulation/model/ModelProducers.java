@@ -23,6 +23,7 @@ public final class ModelProducers {
 
     private final Model model;
     private final ModelLog log;
+    private final boolean isFromVersionOne;
 
     /** Ordered by last use, the most recent last. */
     private final Map<Long, Producer> byId = new LinkedHashMap<>();
@@ -30,7 +31,8 @@ public final class ModelProducers {
     /** The producers that the log has ever forgotten because it had too many. */
     public final Set<Long> evicted = new HashSet<>();
 
-    private boolean hasForgotten;
+    /** The last entry with which the log has forgotten each producer. */
+    private final Map<Long, Long> forgotten = new HashMap<>();
 
     private static final class Producer {
         final List<Batch> batches = new ArrayList<>();
@@ -66,10 +68,15 @@ public final class ModelProducers {
     ModelProducers(Model model, ModelLog log) {
         this.model = model;
         this.log = log;
+        this.isFromVersionOne = model.version() == 1;
     }
 
     public Set<Long> ids() {
         return Set.copyOf(byId.keySet());
+    }
+
+    public boolean hasForgottenSince(long id, long index) {
+        return forgotten.getOrDefault(id, -1L) >= index;
     }
 
     void compare() {
@@ -102,7 +109,7 @@ public final class ModelProducers {
                     item.expectedOffset() == Command.ANY_SEQUENCE && model.version() >= StateVersion.ANY_SEQUENCE;
             return new Grounds()
                     .must(item.producerId() != 0 && item.sequence() != 0 && !anySequence, Reason.OUT_OF_SEQUENCE)
-                    .may(item.producerId() != 0 && hasForgotten, Reason.OUT_OF_SEQUENCE);
+                    .may(item.producerId() != 0 && !forgotten.isEmpty(), Reason.OUT_OF_SEQUENCE);
         }
         return new Grounds()
                 .must(item.producerEpoch() < known.epoch, Reason.FENCED)
@@ -136,7 +143,7 @@ public final class ModelProducers {
             return;
         }
         byId.forEach((id, producer) -> {
-            if (!producer.named && !model.transactions.hasRecords(id, log)) {
+            if (!producer.named && !model.transactions.hasJoined(id, log)) {
                 boolean again = model.returns.wasRenamed(log)
                         || (producer.next > 0 && model.returns.precedesSwitch(producer.usedMs));
                 producer.begin(producer.epoch + (again && !model.transactions.knows(id) ? 1 : 0));
@@ -145,6 +152,11 @@ public final class ModelProducers {
                 producer.mayHaveReturned = true;
             }
         });
+    }
+
+    /** Returns whether a rename has made an epoch of a producer begin at sequence 0. */
+    public boolean hasRestarted(long id, int epoch) {
+        return byId.containsKey(id) && epoch <= byId.get(id).renamedEpoch;
     }
 
     boolean hasEndedAtRename(long id, int epoch) {
@@ -156,7 +168,7 @@ public final class ModelProducers {
         if (producer == null) {
             producer = new Producer();
             producer.epoch = epoch;
-            producer.mayHaveReturned = hasForgotten;
+            producer.mayHaveReturned = !forgotten.isEmpty();
         }
         byId.put(id, producer);
         return producer;
@@ -211,10 +223,10 @@ public final class ModelProducers {
     Grounds grounds(Command.ResolveProducer resolve) {
         Producer known = byId.get(resolve.producerId());
         boolean forgettable = known == null
-                ? hasForgotten || mayLackRoom(0)
+                ? !forgotten.isEmpty() || mayLackRoom(0)
                 : known.mayHaveReturned
                         || known.recordsByEpoch.size() >= REMEMBERED_EPOCHS
-                        || model.upgradedIndex > log.createdIndex;
+                        || (isFromVersionOne && model.version() > 1);
         return new Grounds().must(!log.exists(), Reason.LOG_NOT_FOUND).may(forgettable, Reason.OUT_OF_SEQUENCE);
     }
 
@@ -265,7 +277,7 @@ public final class ModelProducers {
     private void evict(long id) {
         byId.remove(id);
         evicted.add(id);
-        hasForgotten = true;
+        forgotten.put(id, model.index());
     }
 
     private List<Long> unnamed() {
@@ -287,7 +299,7 @@ public final class ModelProducers {
                         "a log forgets only idle producers",
                         () -> log.name + " has forgotten producer " + id);
                 byId.remove(id);
-                hasForgotten = true;
+                forgotten.put(id, model.index());
             }
         }
     }

@@ -52,10 +52,11 @@ public final class ModelQueues {
         long laterAttempts;
 
         long configuredMs;
+        long earlierDelayMs;
 
         /** A take that was planned before the settings changed may still have the old delay. */
         long shortestDelayMs(long nowMs) {
-            return nowMs - configuredMs < 2000 ? 0 : settings.delayMs();
+            return nowMs - configuredMs < 2000 ? Math.min(earlierDelayMs, settings.delayMs()) : settings.delayMs();
         }
     }
 
@@ -274,13 +275,15 @@ public final class ModelQueues {
         }
     }
 
-    /** KNOWN FAULT: an undelete does not renew the locks, and neither has a leader that was elected while the log was deleted. */
+    /** KNOWN FAULT: an undelete does not renew the locks, and neither has a leader that was elected while the log was deleted. Bug: locks-not-renewed. */
     void undeleted(ModelLog log) {
         of(log).forEach(name -> queues.get(new Key(log.id, name)).renewedTerm = model.term());
     }
 
     /** Judges the expiry of a lock. */
     private void expire(Key key, Job job, long timeMs, Supplier<String> found) {
+        // upgrades.md: "Until the upgrade is finalized, a change of leader can cost a job an attempt". Bug:
+        // locks-not-renewed.
         check(
                 job.lockTerm == model.term()
                         || queues.get(key).renewedTerm == model.term()
@@ -295,6 +298,10 @@ public final class ModelQueues {
     void configure(QueueRequest.Configure configure) {
         ModelLog log = model.log(configure.logId());
         model.cursors.becameQueue(log.id, configure.queue());
+        Queue before = queues.get(new Key(log.id, configure.queue()));
+        if (before != null) {
+            before.earlierDelayMs = before.shortestDelayMs(model.nowMs);
+        }
         queues.computeIfAbsent(new Key(log.id, configure.queue()), _ -> {
                             var queue = new Queue();
                             queue.start = Math.min(
@@ -353,6 +360,7 @@ public final class ModelQueues {
                 + queue.jobs.values().stream()
                         .filter(job -> job.endedIndex == ModelRecord.NEVER)
                         .count();
+        // queues.md: at its limits, "a queue delivers no new job". Bug: waiting-job-holds-up-new-ones.
         boolean limited = delivered >= Math.min(model.limits.maxLockedJobs, model.limits.maxWaitingJobs);
         long least = limited
                 ? 0
@@ -459,6 +467,8 @@ public final class ModelQueues {
                 if (settlement.outcome() == Settlement.Outcome.DEAD_LETTER && isLive(key, offset)) {
                     ModelRecord record = model.log(key.logId).records.get(offset);
                     letters.add(record.payload.value());
+                    // storage.md: lost jobs become "dead letters without a record". consumers.md: if a letter is too
+                    // large, "only the added headers are stored". Bug: dead-letter-without-its-record.
                     mayLackValue.add(record.lost || mayExceedLetterLimit(key, record));
                 }
             }
@@ -471,9 +481,7 @@ public final class ModelQueues {
                     values.size() == letters.size()
                             ? IntStream.range(0, values.size())
                                     .allMatch(i -> ("".equals(values.get(i))
-                                                    && (letters.get(i) == null
-                                                            || mayLackValue.get(i)
-                                                            || model.version() < 5))
+                                                    && (letters.get(i) == null || mayLackValue.get(i)))
                                             || Objects.equals(values.get(i), letters.get(i)))
                             : values.isEmpty()
                                     && queues.get(new Key(first.logId(), first.queue()))

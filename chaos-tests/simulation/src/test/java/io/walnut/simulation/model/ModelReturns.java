@@ -10,6 +10,7 @@ import java.util.function.Predicate;
  * Knows which sequences a log may refuse, because it cannot tell a retry from new records. "Idle producers" in docs/reference/errors.md says
  * of an undeleted log: "A sequence from before is refused." "Before version 6" in docs/operate/upgrades.md says that a leader "refuses the
  * retry of a batch that is not newer than the snapshot with which it started", and that "batches from before the switch keep this trait".
+ * Bugs: undeleted-log-refuses-later-retries and switch-keeps-refusing-retries.
  */
 public final class ModelReturns {
     private final Model model;
@@ -65,9 +66,7 @@ public final class ModelReturns {
     /** Returns whether an append that begins at this sequence may be refused. */
     public boolean mayRefuseAppend(String log, long producerId, int epoch, long sequence) {
         return wasUsed(log, producerId, epoch, sequence, batch -> mayBeDoubted(batch, ModelRecord.NEVER))
-                || model.find(log)
-                        .filter(found -> found.producers.hasEndedAtRename(producerId, epoch))
-                        .isPresent();
+                || model.partitionSince(log, -1).anyMatch(found -> found.producers.hasEndedAtRename(producerId, epoch));
     }
 
     /** Only a return in version 5 keeps a log from resolving an outcome. */
@@ -88,7 +87,7 @@ public final class ModelReturns {
                         && batch.item.producerEpoch() == epoch
                         && batch.item.sequence() <= sequence
                         && sequence < batch.item.sequence() + batch.item.count()
-                        && batch.log.name.equals(log)
+                        && (batch.log.name.equals(log) || log.equals(batch.log.name + "/0"))
                         && condition.test(batch));
     }
 }

@@ -93,11 +93,6 @@ public final class ModelTransactions {
                 .map(record -> record.log.id);
     }
 
-    /** Returns whether a producer's open transaction has written to a log. */
-    boolean hasRecords(long producerId, ModelLog log) {
-        return knows(producerId) && byProducer.get(producerId).records.stream().anyMatch(record -> record.log.equals(log));
-    }
-
     int epochOf(long producerId) {
         return byProducer.get(producerId).producer.epoch();
     }

@@ -85,7 +85,8 @@ public enum Operation {
             case Command.Supersede marks -> COMPACTION.byId(model, Stream.of(marks.logId()));
             case Command.Archive archive ->
                 ARCHIVING.byId(model, archive.extents().stream().map(Extent::logId));
-            case Command.Undelete undelete -> (model.deletions.renames(undelete) ? RENAME : UNDELETE).byId(model, Stream.of(undelete.id()));
+            case Command.Undelete undelete ->
+                (model.deletions.renames(undelete) ? RENAME : UNDELETE).byId(model, Stream.of(undelete.id()));
             case Command.Purge purge -> PURGE.byId(model, purge.ids().stream());
             case Command.EndTransaction end ->
                 (end.commit() ? COMMIT : ABORT).byId(model, model.transactions.logsOf(end.id()));

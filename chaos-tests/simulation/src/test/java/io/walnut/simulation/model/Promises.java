@@ -40,7 +40,7 @@ public final class Promises {
 
     /**
      * Demands that no log gets these records twice. A copy below {@code beganAt} shows that the stamp was made for a deleted log of the same
-     * name, which the guarantees exclude.
+     * name, with which the batch "can be appended twice" (exceptions.md). Bug: evicted-producer-looks-new.
      */
     public void atMostOnce(List<WrittenRecord> batch, long beganAt) {
         batch.forEach(payload -> whenAppended(
@@ -67,7 +67,7 @@ public final class Promises {
 
     /** Demands that these records are committed, from an offset on, and returns their log. */
     public ModelLog acknowledged(String name, long offset, List<WrittenRecord> batch) {
-        return model.named(name)
+        return model.partitionSince(name, -1)
                 .filter(log -> log.records.subMap(offset, offset + batch.size()).values().stream()
                         .map(record -> record.payload)
                         .toList()

@@ -69,7 +69,7 @@ public record ReadCheck(Model model, long entitled) {
 
     /** Returns whether a log of this name has met a condition at one of the possible indexes. */
     public boolean everHeld(String name, BiPredicate<ModelLog, Long> condition) {
-        return model.named(name)
+        return model.partitionSince(name, -1)
                 .anyMatch(log -> LongStream.rangeClosed(
                                 Math.max(entitled, log.createdIndex), Math.min(model.index(), log.deletedIndex))
                         .anyMatch(index -> condition.test(log, index)));

@@ -118,6 +118,7 @@ record RemovalRules(Model model) {
         }
     }
 
+    /** partitions.md: a compaction "keeps a delete [...] while another partition has an older value". Bug: deletes-stay-for-ever. */
     private boolean hidesAValue(ModelRecord record) {
         return record.payload.key() != null
                 && model.topics.partitionsWith(record.log).stream()
@@ -135,7 +136,8 @@ record RemovalRules(Model model) {
     private boolean mayCompact(ModelRecord record, Command.Compact compact) {
         ModelLog log = record.log;
         long beganMs = compact.compaction().timestampMs() - model.clocks.slackSince(record.appendedIndex);
-        // An older state cannot reject a command that was on its way when the lag was raised.
+        // KNOWN FAULT: an older state cannot reject a command that was on its way when the lag was raised.
+        // Bug: sorted-offsets-remove-too-much.
         boolean overtaken = compact.lagMs() == Command.Compact.ANY_LAG
                 && beganMs <= log.lagRaisedMs
                 && (model.version() < StateVersion.LAG_CHECKS || beganMs <= model.upgradedMs);
@@ -174,7 +176,7 @@ record RemovalRules(Model model) {
                             () -> record + " no longer hides " + older);
                     check(
                             model.mayHaveReached(older.inTablesUntilMs, older.appendedIndex)
-                                    || log.alteredIndex > older.removedIndex,
+                                    || log.keepDeletesIndex > older.removedIndex,
                             "a delete outlasts the readers of its value",
                             () -> record + " is gone, but a reader may have " + older);
                 }

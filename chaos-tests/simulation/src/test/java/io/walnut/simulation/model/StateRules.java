@@ -76,6 +76,8 @@ public final class StateRules {
         for (long id : state.logs().ids()) {
             addLog(state, state.logs().describe(id).orElseThrow(), answers);
         }
+        StateFields.ofCluster(state).forEach((path, value) -> answers.add(new Answer(path, value)));
+        answers.add(new Answer("further fields", "none"));
         return answers;
     }
 

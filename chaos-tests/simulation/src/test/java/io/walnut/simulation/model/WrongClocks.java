@@ -3,7 +3,7 @@ package io.walnut.simulation.model;
 import java.util.ArrayList;
 import java.util.List;
 
-/** How far wrong clocks may have moved a time. See docs/reference/clocks.md. */
+/** How far wrong clocks may have moved a time. clocks.md: "records can expire an hour early". Bug: wrong-clock-ends-expiry. */
 public final class WrongClocks {
     /** A leader keeps its own clock up to this difference from the median. */
     private static final long TOLERATED_MS = 5000;

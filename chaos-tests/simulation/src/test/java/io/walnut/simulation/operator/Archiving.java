@@ -66,6 +66,7 @@ public final class Archiving implements Activity {
         for (ModelLog log : scene.model.allLogs()) {
             long archivedEnd = scene.model.archive().extents(log.id).endOffset();
             for (ModelRecord record : log.records.values()) {
+                // backup.md: such a log "stays hidden in the cluster". Bug: entries-not-reduced.
                 boolean hidden = log.hidden && record.removal == ModelRecord.Removal.DELETED;
                 if (hidden || (record.isLive() && record.offset >= archivedEnd)) {
                     local.computeIfAbsent(record.appendedIndex, _ -> HashMultiset.create())

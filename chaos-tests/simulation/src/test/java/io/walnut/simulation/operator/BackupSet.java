@@ -176,6 +176,11 @@ final class BackupSet {
                 .toList();
     }
 
+    /** backup.md: a damaged pack is missing from a restore "unless another backup has the pack". Bug: backup-packs-unreadable. */
+    boolean mayBeLost(long logId, long offset) {
+        return ledger.damagedPacks(logId, offset).anyMatch(pack -> !has(pack) || ledger.givenUp.contains(pack));
+    }
+
     /** Also counts a pack that an interrupted backup has left. */
     boolean has(PackId pack) {
         return made.values().stream().anyMatch(backup -> backup.packs.contains(pack))

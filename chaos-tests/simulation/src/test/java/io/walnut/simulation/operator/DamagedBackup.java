@@ -90,11 +90,13 @@ final class DamagedBackup implements Closeable {
         // Before version 4 of the state, a backup stores packs in blocks, and a block's name does not identify its
         // pack.
         Collection<ArchivedPack> suspects = object.startsWith("blocks/")
-                ? restores.ledger().all()
+                ? restores.ledger().all().stream()
+                        .filter(ArchivedPack::mayKeepRemoved)
+                        .toList()
                 : restores.ledger().find(object).stream().toList();
         RestoredRecords.Losses inPack =
                 (logId, offset) -> suspects.stream().anyMatch(pack -> pack.covers(logId, offset));
-        RestoredRecords.Losses earlier = restores.ledger()::mayBeLost;
+        RestoredRecords.Losses earlier = backups::mayBeLost;
         RestoredRecords.Losses either =
                 (logId, offset) -> inPack.explain(logId, offset) || earlier.explain(logId, offset);
         boolean allowIncomplete = !chosen.isComplete() || random.nextBoolean();
@@ -115,7 +117,11 @@ final class DamagedBackup implements Closeable {
                 .toList();
         if (!logs.isEmpty()) {
             try {
-                restores.readLog(Scene.pick(random, logs).nameAt(chosen.index()), OptionalLong.of(chosen.index()), false, either);
+                restores.readLog(
+                        Scene.pick(random, logs).nameAt(chosen.index()),
+                        OptionalLong.of(chosen.index()),
+                        false,
+                        either);
             } catch (DamagedBackupException e) {
                 requireNamed(e, chosen);
             }

@@ -155,6 +155,7 @@ public final class LostPacks implements Activity {
             lost = List.of();
         } else {
             lost.forEach(record -> record.lost = true);
+            ledger.givenUp.add(damaged.id());
             acceptLoss(leader, places);
         }
         if (random.nextBoolean()) {

@@ -86,7 +86,8 @@ public final class OlderVolumes implements Activity {
                 new Administration(new Scene(copy)).deleteAll(random);
                 scene.scheduler.runFor(Duration.ofSeconds(1));
             }
-            // A copy that cannot detect its source may delete packs after tier.delete-delay.
+            // tiered-storage.md: a copy that cannot detect its source "deletes what it has not needed for
+            // tier.delete-delay". Bug: older-directory-deletes-packs.
             for (int left = random.nextInt(4); left > 0 && isDetectable(volumes); left--) {
                 Duration time = Scene.anyDuration(random);
                 scene.scheduler.say(TimeSpan.print(time) + " pass.");

@@ -27,6 +27,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 /**
  * Knows every pack of a cluster. It judges each commit of a pack and each request to delete one; see "When records move" and "When
@@ -34,6 +35,10 @@ import java.util.stream.LongStream;
  */
 public final class PackLedger {
     final TierConfig config;
+
+    /** The packs whose loss an operator has accepted. */
+    final Set<PackId> givenUp = new HashSet<>();
+
     private final Scene scene;
     private final SimulatedStore store;
     private final NavigableMap<PackId, ArchivedPack> packs = new TreeMap<>();
@@ -90,10 +95,11 @@ public final class PackLedger {
         return Optional.ofNullable(unusedSinceMs.get(pack.id()));
     }
 
-    /** Returns whether a record was ever in a pack that the store has damaged. */
-    boolean mayBeLost(long logId, long offset) {
+    /** Returns the packs with a record that the store has damaged at some time. */
+    Stream<PackId> damagedPacks(long logId, long offset) {
         return packs.values().stream()
-                .anyMatch(pack -> store.wasDamaged(pack.id().fileName()) && pack.covers(logId, offset));
+                .filter(pack -> store.wasDamaged(pack.id().fileName()) && pack.covers(logId, offset))
+                .map(ArchivedPack::id);
     }
 
     private void committed() {
@@ -173,6 +179,8 @@ public final class PackLedger {
                         record != null && record.payload.equals(payload),
                         "records are unaltered",
                         () -> pack + " has " + payload + " for " + record);
+                // upgrades.md: "A pack from before version 4 can keep records that had been removed". Bug:
+                // pack-keeps-removed-records.
                 check(
                         record.isLive()
                                 || config.eraseWithin().isZero()

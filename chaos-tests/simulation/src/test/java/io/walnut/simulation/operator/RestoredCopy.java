@@ -19,6 +19,7 @@ import io.walnut.node.task.Environment;
 import io.walnut.protocol.admin.v1.ImportKeysRequest;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.model.StateFields;
 import io.walnut.simulation.model.StateRules;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
@@ -103,6 +104,7 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
                 throw e; // the caller knows whether it has damaged the backup
             }
             // "The command stops at lost records." The caller has read only one partition.
+            // Bug: restore-log-refuses-topics.
             check(
                     whole && String.valueOf(e.getMessage()).contains("--skip-lost") && mayHaveLostRecords(topic),
                     RULE,
@@ -190,11 +192,13 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
         Map<String, String> found = StateFields.ofCopy(pages.state(), copy.id());
         Map<String, String> wanted = StateFields.ofCopy(expected.expected, source.id());
         // If the deletion has aborted a transaction, the log remembers more batches of that producer. They cannot be
-        // repeated anyway.
-        if (!log.exists()
-                && log.records.values().stream()
-                        .anyMatch(record ->
-                                record.appendedIndex <= index && (record.open || record.decidedIndex > index))) {
+        // repeated anyway. backup.md: they are "left out, as after an abort". Bug: restore-log-restarts-producers.
+        // A log that "has been renamed or restored before" may end the epochs of its producers; see "Idle producers".
+        if (!log.renames().isEmpty()
+                || (!log.exists()
+                        && log.records.values().stream()
+                                .anyMatch(record -> record.appendedIndex <= index
+                                        && (record.open || record.decidedIndex > index)))) {
             List.of(found, wanted).forEach(fields -> fields.remove("log.packedProducers"));
         }
         check(
@@ -205,13 +209,17 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
 
     /** The model's replica has no files, so this looks at the keys in its heap. */
     private void compareKeys(LogStateMachine model, long timeMs, LogStateMachine state, LogInfo first) {
+        long lastAppendMs = model.logs().list(first.name().replaceFirst("/0$", "/"), "", Integer.MAX_VALUE).stream()
+                .filter(log -> state.logs().describe(log.name()).isPresent())
+                .mapToLong(LogInfo::lastAppendMs)
+                .reduce(first.lastAppendMs(), Math::max);
         long scope = state.logs().describe(first.name()).orElseThrow().id();
         var export = new LogExport(model);
         Set<FirstAppend> found = new HashSet<>(new LogExport(state).recentKeys());
         for (FirstAppend stored : export.recentKeys()) {
             FirstAppend key = export.visible(stored);
             boolean due = key.timestampMs() >= first.createdMs()
-                    && key.timestampMs() <= first.lastAppendMs()
+                    && key.timestampMs() <= lastAppendMs
                     && key.expiresMs() > Math.max(timeMs, model.timeMs());
             check(
                     !due

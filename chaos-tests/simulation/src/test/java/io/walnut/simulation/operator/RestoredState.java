@@ -4,6 +4,7 @@ import static io.walnut.node.simulation.BrokenRule.check;
 
 import com.google.common.collect.Maps;
 import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.StateFields;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.TransactionInfo;
@@ -61,10 +62,13 @@ final class RestoredState {
                 () -> "the users and ACLs differ");
         Map<String, String> found = StateFields.ofCluster(restored);
         Map<String, String> wanted = StateFields.ofCluster(expected);
-        // The remains of a log that is deleted for good are left out if no backup has its packs.
+        // The remains of a log that is deleted for good are left out if no backup has its packs. backup.md: such a log
+        // "cannot be undeleted". Bug: restore-purges-deleted-logs.
         for (ModelLog log : scene.model.allLogs()) {
             String prefix = "log " + log.id + ".";
-            if ("true".equals(wanted.get(prefix + "deleted")) && !found.containsKey(prefix + "deleted")) {
+            if (!log.isRecoverableAt(index)
+                    && "true".equals(wanted.get(prefix + "deleted"))
+                    && !found.containsKey(prefix + "deleted")) {
                 wanted.keySet().removeIf(path -> path.startsWith(prefix));
             }
         }

@@ -7,6 +7,7 @@ import io.walnut.node.config.ObjectStoreConfig;
 import io.walnut.node.objects.DirectoryObjectStore;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.Operation;
 import io.walnut.simulation.operator.BackupSet.Made;
 import io.walnut.simulation.workload.Scene;
@@ -44,7 +45,7 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
         say("restores to " + (byTime ? "the time of " : "") + "index " + wanted);
         Instant time = byTime ? Instant.ofEpochMilli(timeMs) : null;
         try {
-            Optional<Restored> restored = restore(wanted, time, tier, false, ledger::mayBeLost);
+            Optional<Restored> restored = restore(wanted, time, tier, false, backups::mayBeLost);
             check(
                     byTime || !lacksPack(wanted),
                     "an incomplete backup needs --allow-incomplete",
@@ -58,7 +59,7 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
                     "an intact backup can be restored",
                     e::getMessage);
             say("adds --allow-incomplete");
-            var _ = restore(wanted, time, tier, true, ledger::mayBeLost);
+            var _ = restore(wanted, time, tier, true, backups::mayBeLost);
             return Optional.empty();
         }
     }
@@ -179,7 +180,7 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
     void restoreLog(String name, boolean onlyDeleted) throws InterruptedException {
         say("runs restore-log for " + name + (onlyDeleted ? " with --deleted" : ""));
         try {
-            readLog(name, OptionalLong.empty(), onlyDeleted, ledger::mayBeLost);
+            readLog(name, OptionalLong.empty(), onlyDeleted, backups::mayBeLost);
         } catch (IOException e) {
             say("learns that the log cannot be restored");
             check(!mustRestore(name, onlyDeleted), "restore-log finds what the backups have", e::getMessage);
@@ -190,12 +191,11 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
         long index = anyPoint(random);
         say("runs restore-log for " + name + " with --to-index " + index);
         try {
-            readLog(name, OptionalLong.of(index), false, ledger::mayBeLost);
+            readLog(name, OptionalLong.of(index), false, backups::mayBeLost);
         } catch (IOException e) {
             say("learns that the log cannot be restored");
             check(
-                    scene.model.find(name, index).isEmpty()
-                            || (!backups.made.containsKey(index) && mayRefuse(index)),
+                    scene.model.find(name, index).isEmpty() || (!backups.made.containsKey(index) && mayRefuse(index)),
                     "restore-log finds what the backups have",
                     e::getMessage);
         }
@@ -208,11 +208,14 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
             ModelLog log = scene.model.log(id);
             long found = copy.index();
             long index = log.existsAt(found) || log.isRecoverableAt(found) ? found : log.deletedIndex - 1;
+            // backup.md: "If the backups lack later entries, it warns that a later log of that name may have existed."
+            // Bug: restore-log-after-rm-of-archived-log.
             check(
                     point.isPresent()
                             || onlyDeleted
                             || found == backups.made.lastKey()
                             || log.deletedIndex - 1 <= found
+                            || (!log.name.equals(name) && !log.existsAt(found + 1))
                             || log.namedIndex > backups.made.lastKey()
                             || mayRefuse(log.namedIndex)
                             || backups.made.keySet().stream()
@@ -235,13 +238,22 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
         long last = backups.made.lastKey();
         List<ModelLog> logs =
                 scene.model.named(name).filter(log -> log.createdIndex <= last).toList();
+        Optional<ModelLog> live = scene.model.find(name, last);
+        if (!onlyDeleted
+                && live.isPresent()
+                && logs.stream()
+                        .allMatch(log -> log.equals(live.get())
+                                || log.records.values().stream().noneMatch(ModelRecord::isArchived))) {
+            return true;
+        }
         if (logs.stream().anyMatch(log -> !log.renames().isEmpty())) {
-            return !onlyDeleted && scene.model.find(name, last).isPresent();
+            return false;
         }
         if (logs.stream().anyMatch(backups.made.get(last).hidden()::contains)) {
             return onlyDeleted || !logs.getLast().existsAt(last);
         }
-        // With several logs of one name, the command may ask the operator to choose.
+        // With several logs of one name, the command may ask the operator to choose. backup.md: "If a new log has taken
+        // the name, --deleted selects the one that was deleted last." Bug: restore-log-refuses-reused-names.
         if (onlyDeleted || logs.size() != 1) {
             return false;
         }

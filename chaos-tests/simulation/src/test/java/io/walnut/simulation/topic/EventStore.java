@@ -106,7 +106,7 @@ public final class EventStore implements Activity {
         List<KeyMap.Found> history = readAll(random, user, TOPIC, key, new Start.Edge(), false, (_, _) -> true)
                 .orElse(null);
         // KNOWN FAULT: a condition cannot name a delete or an expired record, and "absent" misses the events before
-        // one.
+        // one. Bug: condition-holds-for-any-value.
         if (history == null
                 || (!history.isEmpty() && isNoValue(history.getLast().record()))) {
             return;

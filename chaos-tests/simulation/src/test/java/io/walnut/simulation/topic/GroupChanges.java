@@ -9,6 +9,7 @@ import io.walnut.node.service.coordinator.ConsumerGroup;
 import io.walnut.node.service.log.OffsetSpec;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.logs.command.Command;
@@ -110,7 +111,10 @@ final class GroupChanges {
                         !exists() ? Code.LOG_NOT_FOUND : exact ? refusalOfOffset(logs, number) : null,
                         (service, call) -> service.groups().seek(call, GROUP, only, target, dryRun))
                 .ifPresent(moves -> {
-                    check(moves.equals(expected), "a seek reports its moves", () -> moves + ", expected " + expected);
+                    check(
+                            Set.copyOf(moves).equals(Set.copyOf(expected)),
+                            "a seek reports its moves",
+                            () -> moves + ", expected " + expected);
                     moves.stream().filter(_ -> !dryRun).forEach(move -> before.put(move.log(), move.to()));
                     calls.requireEffect(positions().equals(before));
                 });
@@ -120,7 +124,7 @@ final class GroupChanges {
         if (logs.size() != 1) {
             return logs.isEmpty() ? null : Code.INVALID_ARGUMENT;
         }
-        return offset > logs.getFirst().end
+        return offset > logs.getFirst().stableOffset()
                 ? Code.OFFSET_BEYOND_END
                 : offset < logs.getFirst().start ? Code.OFFSET_TRIMMED : null;
     }
@@ -147,6 +151,13 @@ final class GroupChanges {
                 .orElseThrow();
         ModelLog target = Scene.pick(random, topic.logs());
         long offset = log.cursors.get(GROUP);
+        ModelRecord record = log.records.get(offset);
+        if ((offset < log.end
+                        && (record == null || !record.isReadableAt(model.index()) || !TopicChanges.hasWritten(record)))
+                || target.sealed
+                || target.writerEpoch > 0) {
+            return; // other clients have been promised that their records are stored once
+        }
         long end = target.end;
         var move = new CursorUpdate(log.name, GROUP, offset + 1, OptionalLong.of(offset), Command.NO_EPOCH);
         PredictedCalls.Change copy =
@@ -167,12 +178,13 @@ final class GroupChanges {
     /** A worker leases a cursor in the group's roster. While it lives, the group can be neither moved nor deleted. */
     private void work(RandomGenerator random) throws Exception {
         long beganMs = scene.scheduler.millis();
+        long beganIndex = model.index();
         boolean leased = calls.expect(null, "starts a worker", (service, call) -> {
             var _ = service.logs().create(call, ROSTER, Map.of(), true);
             var _ = service.cursors().lease(call, ROSTER, Command.ANY_LOG, "w1", "w1", LEASE_MS, Command.NO_EPOCH);
         });
         workerEndsMs = latestEndOfLease();
-        if (!leased || model.clocks.totalSlack() > 0) {
+        if (!leased || model.clocks.slackSince(beganIndex) > 0) {
             return;
         }
         boolean deletes = random.nextBoolean();
@@ -190,7 +202,7 @@ final class GroupChanges {
             return true;
         });
         check(
-                scene.scheduler.millis() + model.clocks.totalSlack() >= beganMs + LEASE_MS
+                scene.scheduler.millis() + model.clocks.slackSince(beganIndex) >= beganMs + LEASE_MS
                         || ((!change.isFinal() || change.code() == Code.REFUSED)
                                 && seen.stream()
                                         .allMatch(each -> each.group.aliveMembers() == 1

@@ -24,7 +24,6 @@ import io.walnut.wal.record.BatchWriter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -57,7 +56,6 @@ public final class GrowingMap implements Activity {
     private final Map<String, Optional<KeyMap.Found>> seen = new HashMap<>();
 
     private final List<FirstAttempt> repeatable = new ArrayList<>();
-    private final Set<List<Object>> questioned = new HashSet<>();
     private Fence fence;
     private long lastEventMs;
 
@@ -81,7 +79,8 @@ public final class GrowingMap implements Activity {
     private record Fence(long epoch, List<ModelLog> partitions, long index) {
         /** A simulated import uses an epoch that writers use too, and removes it at its end. */
         boolean holds() {
-            return partitions.getFirst().exists() && partitions.stream().allMatch(log -> log.unfencedIndex <= index);
+            return partitions.getFirst().existsAs(TOPIC + "/0")
+                    && partitions.stream().allMatch(log -> log.unfencedIndex <= index);
         }
     }
 
@@ -222,7 +221,7 @@ public final class GrowingMap implements Activity {
             if (reply.ok()) {
                 first.acknowledgedIndex = model.index();
                 first.windowMs = Math.min(first.windowMs, windowMs());
-                if (fencesAll && append.epoch() > 0 && first.partitionZero.exists()) {
+                if (fencesAll && append.epoch() > 0 && first.partitionZero.existsAs(TOPIC + "/0")) {
                     fence = new Fence(append.epoch(), topic.partitions(), first.beganIndex);
                 }
                 requireStored(append, reply.value());
@@ -262,7 +261,10 @@ public final class GrowingMap implements Activity {
                 .findFirst()
                 .filter(first -> first.exists() && first.namedIndex <= knownIndex)
                 .isPresent();
-        if (!reply.isFinal() || !sameTopic || (reply.code() == Code.FENCED && topic.epoch() > epoch)) {
+        if (!reply.isFinal()
+                || !sameTopic
+                || !topic.partitions().containsAll(topic.partitionsAt(beganIndex))
+                || (reply.code() == Code.FENCED && topic.epoch() > epoch)) {
             return Optional.empty();
         }
         if ((reply.code() == Code.LOG_SEALED && topic.partitions().stream().anyMatch(log -> log.sealed))
@@ -355,7 +357,7 @@ public final class GrowingMap implements Activity {
         if (first.acknowledgedIndex == ModelRecord.NEVER) {
             first.windowMs = Math.min(first.windowMs, windowMs());
         }
-        return first.partitionZero.exists()
+        return first.partitionZero.existsAs(TOPIC + "/0")
                 && scene.scheduler.millis() + model.clocks.slackSince(first.beganIndex)
                         < first.beganMs + first.windowMs;
     }
@@ -373,7 +375,10 @@ public final class GrowingMap implements Activity {
         return model.topics.areStored() && !writer.splitsByItself();
     }
 
-    /** If only the partitions know an idempotency key, the leader has to guess where the first attempt went. */
+    /**
+     * upgrades.md, for keys that only the partitions know: "A repeat is recognised after the topic has grown, unless the first attempt was
+     * still under way." KNOWN FAULT: the three other cases. Bug: repeat-forgotten-after-growth.
+     */
     private boolean mayMissRepeat(FirstAttempt first) {
         String key = first.append.conditionKey();
         List<WrittenRecord> records = first.append.records();
@@ -423,6 +428,7 @@ public final class GrowingMap implements Activity {
         if (reply == null || !acknowledged || !isInWindow(first) || mayMissRepeat(first)) {
             return;
         }
+        // upgrades.md: "Using a key again with other records is not always refused."
         if (!same
                 && first.perPartition
                 && !first.append.anyRecords()
@@ -479,28 +485,22 @@ public final class GrowingMap implements Activity {
         if (reply == null
                 || before.size() > 1
                 || changedSince(index, key, records)
-                || (expected != null && isOfDeletedLog(expected))
                 || (wasPresent && last.payload.expires() && map.mayBeAbsent(last))) {
             return;
         }
         boolean holds = expected == null ? !wasPresent : wasPresent && KeyMap.isAt(last, expected);
         boolean sameOffset = expected != null && wasPresent && last.offset == expected.offset();
         // KNOWN FAULT: an offset alone does not tell the partitions apart. The leader refuses it once for each caller,
-        // and then lets it overwrite a value.
+        // and then lets it overwrite a value. Bug: condition-holds-for-any-value.
         boolean ambiguous = !namesLog && spread;
-        boolean refusedBefore = last != null
-                && (reply.code() == Code.KEY_MISMATCH
-                        ? !questioned.add(List.of(writer, last))
-                        : questioned.contains(List.of(writer, last)));
         check(
                 holds
-                        ? reply.ok()
-                                || (reply.code() == Code.KEY_MISMATCH && ambiguous && (!refusedBefore || !scene.calm))
+                        ? reply.ok() || (reply.code() == Code.KEY_MISMATCH && ambiguous)
                         : reply.code() == Code.KEY_MISMATCH
                                 || (reply.ok()
                                         && sameOffset
-                                        && !namesLog
-                                        && (refusedBefore || !scene.calm || !hasRecordsOf(key, expected.log(), last))),
+                                        && (!namesLog
+                                                || (last.log.name.equals(expected.log()) && isOfDeletedLog(expected)))),
                 "a condition on a key holds for the topic",
                 () -> reply + " for " + expected + " at " + last);
     }
@@ -508,16 +508,6 @@ public final class GrowingMap implements Activity {
     /** KNOWN FAULT: a condition cannot tell a log from a deleted one of the same name, and can overwrite a value that it has not seen. */
     private boolean isOfDeletedLog(KeyMap.Found found) {
         return copies(found.record()).stream().noneMatch(record -> record.log.exists());
-    }
-
-    /** Returns whether the partition that once answered a get still has evidence of the key. */
-    private boolean hasRecordsOf(String key, String partition, ModelRecord last) {
-        return !partition.equals(last.log.name)
-                && model.find(partition).stream()
-                        .flatMap(ModelLog::live)
-                        .anyMatch(record -> key.equals(record.payload.key())
-                                && record.offset >= last.offset
-                                && record.appendedIndex <= last.appendedIndex);
     }
 
     /** Returns whether a record of a key, other than the given ones, has been appended or removed after an index. */
@@ -580,6 +570,8 @@ public final class GrowingMap implements Activity {
             model.promises.whenAppended(
                     record,
                     copy -> check(
+                            // upgrades.md: "Until the switch, a new partition has" no epoch. Bug:
+                            // append-fences-one-partition.
                             !known.holds()
                                     || (Math.min(copy.log.createdIndex, known.index) < model.storedTopicsIndex
                                             && !known.partitions.contains(copy.log)),

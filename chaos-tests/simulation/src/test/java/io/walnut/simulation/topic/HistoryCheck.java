@@ -76,18 +76,27 @@ final class HistoryCheck {
         return one.log.equals(other.log) ? one.offset < other.offset : one.appendedIndex < other.appendedIndex;
     }
 
-    /** If an open transaction hides a record of the key in one partition, it holds back the newer records of all partitions. */
+    /**
+     * keys.md: "An open Kafka transaction that hides a record of the key holds back the newer records of all partitions." Bug:
+     * transaction-holds-back-older-records.
+     */
     private boolean isHeldBack(ModelRecord record, List<ModelLog> partitions, List<ModelRecord> all) {
         return partitions.stream()
                 .filter(log -> all.stream().anyMatch(other -> other.log.equals(log) && other.visibleIndex > beganIndex))
                 .flatMap(log -> log.records.values().stream())
-                .anyMatch(other -> other.visibleIndex > beganIndex && other.appendedIndex <= record.appendedIndex);
+                .anyMatch(other -> other.visibleIndex > beganIndex
+                        && other.removedIndex > beganIndex
+                        && other.appendedIndex <= record.appendedIndex);
     }
 
+    /**
+     * keys.md: if trims "remove the newest records of a key, its older ones in other partitions count as removed, too". Bug:
+     * trim-hides-newer-records.
+     */
     private static boolean countsAsTrimmed(ModelRecord record, List<ModelRecord> all) {
         return all.stream()
                 .anyMatch(other -> !other.log.equals(record.log)
-                        && !other.isLive()
+                        && other.offset < other.log.start
                         && other.removal != ModelRecord.Removal.ABORTED
                         && other.appendedIndex >= record.appendedIndex);
     }

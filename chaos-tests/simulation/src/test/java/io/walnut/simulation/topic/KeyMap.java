@@ -59,7 +59,7 @@ public final class KeyMap {
     /** Judges a linearizable get that began at a time. No entry may have been committed since. */
     public void judge(String key, Reply<Optional<Found>> reply, long beganMs) {
         List<ModelRecord> lasts = lastOfEachPartition(key, model.index());
-        if (!reply.isFinal()) {
+        if (!reply.isFinal() || model.find(topic.name()).isPresent()) { // Reading judges the gets in a single log
             return;
         }
         List<ModelLog> partitions = topic.partitions();
@@ -131,26 +131,38 @@ public final class KeyMap {
         if (newer.isLive()) {
             return true;
         }
+        // keys.md: lost records "hide nothing, so a get can then return an older value". Bug: trim-uncovers-a-value.
         if (newer.lost) {
-            return false; // the leader could not read its key
+            return false;
         }
         if (newer.removal != ModelRecord.Removal.COMPACTED) {
-            // A leader of an older state, or one that had planned its command before the switch, trims each partition
-            // on its own.
-            return topic.hasAlwaysBeenDeclared()
-                    && newer.appendedIndex > model.storedTopicsIndex
-                    && newer.appendedIndex > Math.max(newer.log.withoutKeysIndex, older.log.withoutKeysIndex)
-                    && newer.visibleIndex < newer.removedIndex;
+            // upgrades.md: "Before the switch, a trim of one partition [...] can make gets return an older value".
+            // partitions.md: "the map begins with the records that the topic has then". Bug: trim-uncovers-a-value.
+            return topic.isDeclared()
+                    && wasRemovedAfter(newer, model.storedTopicsIndex)
+                    && wasRemovedAfter(newer, Math.max(newer.log.withoutKeysIndex, older.log.withoutKeysIndex));
         }
-        // In numbered logs, only the copies of a delete keep an older value from returning.
+        // KNOWN FAULT: in numbered logs, a trim or a compaction lets an older value return, unless a delete was copied
+        // to it. Bug: compaction-uncovers-a-value.
         Write delete = newer.payload.value() == null ? writes.get(newer.payload) : null;
-        return topic.hasAlwaysBeenDeclared() || (delete != null && older.visibleIndex <= delete.beganIndex);
+        return topic.hasAlwaysBeenDeclared()
+                || (topic.isDeclared() && newer.appendedIndex > model.storedTopicsIndex)
+                || (delete != null && older.visibleIndex <= delete.beganIndex);
+    }
+
+    /** Returns whether the leader must have planned the removal of a record after the entry with an index. */
+    private boolean wasRemovedAfter(ModelRecord record, long index) {
+        return record.appendedIndex > index
+                || (record.removedIndex - 10 > index
+                        && scene.group.entry(record.removedIndex).timeMs()
+                                > scene.group.entry(index + 10).timeMs() + 2000);
     }
 
     /** Judges an acknowledged delete at once, without waiting for the compaction that would let a value return. */
     void requireDeleted(WrittenRecord delete) {
         Write write = writes.get(delete);
-        // "In a compacted topic, a delete goes to each partition that has a value of the key."
+        // partitions.md: "In a compacted topic, a delete goes to each partition that has a value of the key."
+        // Bug: delete-misses-a-partition.
         if (topic.partitions().stream().anyMatch(log -> !log.isCompacted() || log.alteredIndex > write.beganIndex)) {
             return;
         }

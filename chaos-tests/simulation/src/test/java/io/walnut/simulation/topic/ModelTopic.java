@@ -8,16 +8,13 @@ import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.SimulatedClient;
 import io.walnut.wal.logs.LogPolicy.Setting;
-import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.command.Command;
-import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
-import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /** The logs that a name refers to in the model. See "Names" in docs/develop/partitions.md. */
@@ -27,7 +24,8 @@ public record ModelTopic(ScriptedGroup group, String name) {
         return Optional.of(log.replaceFirst("/\\d+$", ""))
                 .filter(topic -> group.model.find(topic, index).isEmpty())
                 .filter(topic -> new ModelTopic(group, topic)
-                        .partitionsAt(index).stream().anyMatch(each -> each.nameAt(index).equals(log)));
+                        .partitionsAt(index).stream()
+                                .anyMatch(each -> each.nameAt(index).equals(log)));
     }
 
     public String partition(int number) {
@@ -49,12 +47,16 @@ public record ModelTopic(ScriptedGroup group, String name) {
 
     /** Returns the log of this name, or else the partitions. */
     public List<ModelLog> logs() {
-        return group.model.find(name).map(List::of).orElseGet(this::partitions);
+        return logsAt(group.model.index());
+    }
+
+    public List<ModelLog> logsAt(long index) {
+        return group.model.find(name, index).map(List::of).orElseGet(() -> partitionsAt(index));
     }
 
     /** Returns the highest writer epoch of the partitions. */
     long epoch() {
-        return partitions().stream().mapToLong(log -> log.writerEpoch).max().orElse(0);
+        return logs().stream().mapToLong(log -> log.writerEpoch).max().orElse(0);
     }
 
     /** Returns whether a client has changed the settings of all partitions. */
@@ -72,8 +74,8 @@ public record ModelTopic(ScriptedGroup group, String name) {
         return Stream.concat(
                         Stream.of(index),
                         group.model.allLogs().stream()
-                                .map(log -> log.createdIndex)
-                                .filter(created -> created > index))
+                                .flatMap(log -> Stream.of(log.createdIndex, log.namedIndex, log.deletedIndex))
+                                .filter(changed -> changed > index && changed != ModelRecord.NEVER))
                 .map(each -> partitionsAt(each).size())
                 .collect(Collectors.toCollection(TreeSet::new));
     }
@@ -88,20 +90,14 @@ public record ModelTopic(ScriptedGroup group, String name) {
         return !partitions().isEmpty()
                 && (group.model.topics.areStored()
                         ? group.model.topics.isDeclared(partitions().getFirst())
-                        : command(partitions().getFirst().createdIndex) instanceof Command.CreateSeries);
+                        : group.command(partitions().getFirst().createdIndex) instanceof Command.CreateSeries);
     }
 
     /** Returns whether it was created as a topic in a state that notes this. */
     boolean hasAlwaysBeenDeclared() {
         return !partitions().isEmpty()
-                && command(partitions().getFirst().createdIndex) instanceof Command.CreateSeries create
+                && group.command(partitions().getFirst().createdIndex) instanceof Command.CreateSeries create
                 && !create.attributes().isEmpty();
-    }
-
-    /** Returns whether the leader has set the cluster's time back after an index. */
-    boolean wasRewoundAfter(long index) {
-        return LongStream.rangeClosed(index + 1, group.commitIndex())
-                .anyMatch(each -> command(each) instanceof Command.Rewind);
     }
 
     /** Returns whether two additions of partitions have the same timestamp. */
@@ -109,23 +105,13 @@ public record ModelTopic(ScriptedGroup group, String name) {
         List<Long> times = partitions().stream()
                 .map(log -> log.createdIndex)
                 .distinct()
-                .map(index -> switch (command(index)) {
+                .map(index -> switch (group.command(index)) {
                     case Command.CreateSeries create -> create.timestampMs();
                     case Command.GrowSeries grow -> grow.timestampMs();
                     default -> -index;
                 })
                 .toList();
         return Set.copyOf(times).size() < times.size();
-    }
-
-    /** Returns null for the first entry of a term. */
-    private Command command(long index) {
-        ByteBuffer encoded = group.entry(index).command();
-        try {
-            return encoded == null ? null : Command.decode(encoded.duplicate());
-        } catch (MalformedException e) {
-            throw new IllegalStateException(e);
-        }
     }
 
     /** Returns the offset of the last readable records of a log, or its start. */

@@ -39,13 +39,13 @@ record PredictedCalls(SimulatedClient client, SoleOwner owner) {
         String before = owner.state();
         Reply<T> reply = owner.call((node, call) -> query.ask(node.service(), call));
         check(
-                !reply.isFinal() || reply.code() == refusal,
+                !reply.isFinal() || owner.isDisturbed() || reply.code() == refusal,
                 "a call on a topic is refused exactly if the manual says so",
                 () -> "found " + reply + ", expected " + (refusal == null ? "success" : refusal) + " with " + before);
-        return Optional.ofNullable(reply.value());
+        return Optional.ofNullable(reply.value()).filter(_ -> !owner.isDisturbed());
     }
 
     void requireEffect(boolean holds) {
-        check(holds, "a change of a topic reaches all its partitions", owner::state);
+        check(holds || owner.isDisturbed(), "a change of a topic reaches all its partitions", owner::state);
     }
 }

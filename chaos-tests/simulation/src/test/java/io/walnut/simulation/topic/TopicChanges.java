@@ -8,6 +8,7 @@ import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.log.WebHook;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Scene;
@@ -20,17 +21,19 @@ import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Turns one name into a log, a topic or numbered logs, and changes them as a whole. Nobody else touches them, so each call has exactly one
- * right answer. See "Operations", "Settings" and "Names" in docs/develop/partitions.md.
+ * Turns one name into a log, a topic or numbered logs, and changes them as a whole. Each call has exactly one right answer,
+ * unless another client changes them meanwhile. See "Operations", "Settings" and "Names" in docs/develop/partitions.md.
  */
 public final class TopicChanges implements Activity {
-    static final String NAME = "n";
+    static final String NAME = Scene.TOPIC;
     private static final TopicName TOPIC = TopicName.of(NAME);
+    private static final String OWN = "own";
     private static final int LARGE = 32;
 
     /** With the values that are used here, none of these removes a record. */
@@ -51,7 +54,7 @@ public final class TopicChanges implements Activity {
         this.model = scene.model;
         this.topic = new ModelTopic(scene.group, NAME);
         this.client = new SimulatedClient(scene, "The owner of " + NAME);
-        this.owner = new SoleOwner(scene, client, log -> isOwn(log) || log.equals(GroupChanges.ROSTER));
+        this.owner = new SoleOwner(scene, client, log -> log.startsWith(NAME) || log.equals(GroupChanges.ROSTER));
         this.calls = new PredictedCalls(client, owner);
         this.webHooks = new WebHookChanges(model, topic, calls);
         this.groups = new GroupChanges(scene, topic, calls);
@@ -77,7 +80,7 @@ public final class TopicChanges implements Activity {
                 case 7 -> deleteTopic(random);
                 case 8 -> alter(random);
                 case 9 -> trim(random);
-                case 10, 11, 12 -> append(random);
+                case 10, 11, 12 -> append();
                 case 20 -> declare(random);
                 case 13, 14 -> webHooks.change(random);
                 default -> groups.change(random);
@@ -256,12 +259,20 @@ public final class TopicChanges implements Activity {
         }
     }
 
-    private void append(RandomGenerator random) throws Exception {
-        List<WrittenRecord> records = List.of(
-                new WrittenRecord(Scene.anyKey(random), scene.newValue()), new WrittenRecord(null, scene.newValue()));
-        NewBatch batch = NewBatch.of(NAME, WrittenRecord.encode(records), records.size(), "");
-        if (calls.expect(
-                null, "appends " + records, (service, call) -> service.router().append(call, batch))) {
+    static boolean hasWritten(ModelRecord record) {
+        return OWN.equals(record.payload.key());
+    }
+
+    private void append() throws Exception {
+        List<WrittenRecord> records =
+                List.of(new WrittenRecord(OWN, scene.newValue()), new WrittenRecord(null, scene.newValue()));
+        NewBatch batch = NewBatch.of(NAME, WrittenRecord.encode(records), records.size(), "")
+                .withConditions(OptionalLong.empty(), topic.epoch());
+        if (topic.logs().stream().noneMatch(log -> log.sealed)
+                && calls.expect(
+                        null,
+                        "appends " + records,
+                        (service, call) -> service.router().append(call, batch))) {
             records.forEach(
                     record -> requireEffect(model.promises.copies(record).size() == 1));
         }

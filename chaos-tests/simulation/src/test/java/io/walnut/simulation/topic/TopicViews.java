@@ -46,7 +46,7 @@ import java.util.stream.Stream;
 
 /** Describes and lists topics, cursors and groups. An answer must equal the model, unless an entry was committed during the call. */
 public final class TopicViews implements Activity {
-    private static final List<String> NAMES = List.of(Scene.TOPIC, Scene.TOPIC, TopicChanges.NAME, "a");
+    private static final List<String> NAMES = List.of(Scene.TOPIC, Scene.TOPIC, "a");
     private static final Consistency NOW = Consistency.LINEARIZABLE;
 
     /** "Every interface then reports the setting that keeps the fewest records." */
@@ -61,6 +61,11 @@ public final class TopicViews implements Activity {
         this.scene = scene;
         this.model = scene.model;
         this.client = new SimulatedClient(scene, "The dashboard");
+    }
+
+    @Override
+    public List<Event> observations() {
+        return events();
     }
 
     @Override
@@ -238,7 +243,10 @@ public final class TopicViews implements Activity {
                             // Any offset of a gap will do.
                             && (ModelTopic.recordsFrom(log, each.offset())
                                             == ModelTopic.recordsFrom(log, Math.min(expected, stable))
-                                    || (byTime && topic.wasRewoundAfter(log.createdIndex))),
+                                    || (byTime
+                                            && log.live()
+                                                    .anyMatch(record -> Math.abs(record.appendedMs - timeMs)
+                                                            < model.clocks.slackSince(record.appendedIndex)))),
                     "a search agrees with a scan",
                     () -> "found " + each + " for " + spec + ", expected " + expected);
         }

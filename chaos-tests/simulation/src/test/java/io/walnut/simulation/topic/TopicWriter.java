@@ -65,7 +65,9 @@ interface TopicWriter {
     /** The offsets of a batch. The log is null if the answer does not name it. */
     record Stored(String log, long from, long to, boolean duplicate) {
         boolean holds(ModelRecord record) {
-            return (log == null || record.log.hasHadName(log, record.appendedIndex)) && record.offset >= from && record.offset < to;
+            return (log == null || record.log.hasHadName(log, record.appendedIndex))
+                    && record.offset >= from
+                    && record.offset < to;
         }
     }
 

@@ -33,6 +33,11 @@ public interface Activity {
         return List.of();
     }
 
+    /** The events that change nothing. {@link Combinations} runs some of them after each operation. */
+    default List<Event> observations() {
+        return List.of();
+    }
+
     /** Undoes the faults of this activity. */
     default void heal() throws Exception {}
 

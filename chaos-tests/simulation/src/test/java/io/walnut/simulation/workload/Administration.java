@@ -269,7 +269,7 @@ public final class Administration implements Activity {
         }
     }
 
-    private static String otherName(String name) {
+    public static String otherName(String name) {
         return Map.of("a", "b", "b", "a", Scene.TOPIC, Scene.FORMER_TOPIC, Scene.FORMER_TOPIC, Scene.TOPIC)
                 .getOrDefault(name, name);
     }
@@ -288,7 +288,7 @@ public final class Administration implements Activity {
         });
     }
 
-    /** See the table "How long deleted logs stay" in docs/operate/recovery.md. Only a shortage since the deletion counts. */
+    /** See the table "How long deleted logs stay" in docs/operate/recovery.md. Only a shortage since the deletion counts. Bug: full-disk-shortens-later-deletions. */
     private boolean mayPurge(long ageMs, boolean hasArchived, long deletedIndex) {
         Duration eraseWithin = scene.group.nodes.getFirst().config.eraseWithin();
         long keepMs = Math.min(
@@ -305,7 +305,8 @@ public final class Administration implements Activity {
     /** Sometimes purges instead. It leaves the logs of other activities alone, because those rely on their deletions. */
     private void undelete(RandomGenerator random) throws Exception {
         List<ModelDeletions.Deleted> all = scene.model.deletions.all().stream()
-                .filter(deleted -> Scene.LOGS.contains(deleted.logs().getFirst().name) || deleted.name().equals(Scene.FORMER_TOPIC))
+                .filter(deleted -> Scene.LOGS.contains(deleted.logs().getFirst().name)
+                        || deleted.name().equals(Scene.FORMER_TOPIC))
                 .toList();
         if (all.isEmpty()) {
             return;
@@ -322,21 +323,14 @@ public final class Administration implements Activity {
     /** Purges if the new name is null. */
     private void recover(String name, ModelLog first, String as) throws Exception {
         boolean purges = as == null;
-        admin.say((purges ? "purges " : "brings back ") + name + " with the id " + first.id + (purges ? "" : " as " + as));
-        if (purges) {
-            scene.model.deletions.purgedByHand.add(first);
-        }
+        admin.say((purges ? "purges " : "brings back ") + name + " with the id " + first.id
+                + (purges ? "" : " as " + as));
         Reasons reasons = scene.reasons()
                 .may(Code.LOG_NOT_FOUND, () -> !first.recoverable || !first.name.startsWith(name))
+                .may(Code.UNAVAILABLE, () -> scene.hasRivalRecovery(admin.name))
                 .may(Code.REFUSED, () -> first.name.contains("/"));
         admin.call(reasons, (node, call) -> {
-            if (purges) {
-                node.service().deletedLogs().purge(call, name, first.id);
-            } else {
-                var _ = node.service()
-                        .deletedLogs()
-                        .undelete(call, name, first.id, as, first.id % 4 == 0);
-            }
+            scene.recover(node.service(), call, name, first, as, first.id % 4 == 0, admin.name);
             return null;
         });
     }

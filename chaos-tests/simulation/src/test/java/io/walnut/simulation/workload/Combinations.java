@@ -29,6 +29,7 @@ public record Combinations(Scene scene, Administration administration, List<Acti
                 }
             }
         }
+        observe(random, log);
         boolean deletes = random.nextInt(3) == 0;
         if (deletes) {
             run(administration.deletion(), random, log);
@@ -45,6 +46,20 @@ public record Combinations(Scene scene, Administration administration, List<Acti
         }
         if (deletes) {
             run(administration.undeletion(), random, log);
+        }
+        observe(random, log);
+    }
+
+    private void observe(RandomGenerator random, String log) throws Exception {
+        for (Activity activity : others) {
+            if (!activity.observations().isEmpty() && random.nextBoolean()) {
+                run(
+                        (own, _) -> Scene.pick(own, activity.observations())
+                                .action()
+                                .run(own),
+                        random,
+                        log);
+            }
         }
     }
 

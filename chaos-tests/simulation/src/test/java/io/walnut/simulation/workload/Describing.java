@@ -41,6 +41,11 @@ public final class Describing implements Activity {
     }
 
     @Override
+    public List<Event> observations() {
+        return events();
+    }
+
+    @Override
     public List<Event> events() {
         return List.of(
                 monitor.event(2, this::listLogs),

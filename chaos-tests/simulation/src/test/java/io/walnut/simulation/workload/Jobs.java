@@ -454,6 +454,8 @@ public final class Jobs implements Activity {
         List<ModelLog> targets = model.logs().stream()
                 .filter(other -> other.name.equals(letters) || other.name.startsWith(letters + "/"))
                 .toList();
+        // queues.md: "If the dead-letter log refuses the letters, their jobs stay in the queue". Bug:
+        // dead-letters-not-written.
         boolean noPlace =
                 !letters.isEmpty() && (targets.isEmpty() || targets.stream().anyMatch(target -> !takesLetters(target)));
         // Dead letters of another queue may have arrived just now.

@@ -54,6 +54,11 @@ public final class Reading implements Activity {
     }
 
     @Override
+    public List<Event> observations() {
+        return events();
+    }
+
+    @Override
     public List<Event> events() {
         return List.of(
                 reader.event(8, this::read),
@@ -84,10 +89,9 @@ public final class Reading implements Activity {
         scan.filter = record -> key == null
                 || (byPrefix ? record.key() != null && record.key().startsWith("k") : key.equals(record.key()));
         boolean stopsAtGaps = !acceptsGaps && key == null;
-        List<ModelLog> before = model.named(log, freshness.entitled)
-                .toList();
+        List<ModelLog> before = model.named(log, freshness.entitled).toList();
         Reasons reasons = scan.reasons(scene, log)
-                .may(Code.LOG_NOT_FOUND, () -> !before.stream().allMatch(each -> each.existsAt(model.index(), log)))
+                .may(Code.LOG_NOT_FOUND, () -> !before.stream().allMatch(each -> each.existsAs(log)))
                 .may(Code.OFFSET_TRIMMED, log, found -> stopsAtGaps && hasGap(found, scan.nextOffset, found.end));
         reader.say("reads " + log + " from offset " + from + " at " + at.id + freshness.text
                 + (key == null ? "" : ", with a filter"));
@@ -169,8 +173,8 @@ public final class Reading implements Activity {
                 scene.scheduler.after(Duration.ofMillis(900).toNanos(), () -> {
                     if (!scan.cancelled
                             && scene.troubles.wasStableSince(nanos)
-                            && model.log(log.id()).setting(Setting.KEEP_LOCAL_MS) == 0
-                            && model.log(log.id()).setting(Setting.KEEP_LOCAL_BYTES) == 0) {
+                            && scan.nextOffset
+                                    >= model.archive().extents(log.id()).endOffset()) {
                         new ReadCheck(model, index).end(model.log(log.id()), scan.nextOffset);
                     }
                 });

@@ -50,7 +50,7 @@ public final class Reasons {
 
     /** The call needs exactly this log. */
     public Reasons log(LogInfo log) {
-        return must(Code.LOG_NOT_FOUND, () -> !model.log(log.id()).existsAt(model.index(), log.name()));
+        return must(Code.LOG_NOT_FOUND, () -> !model.log(log.id()).existsAs(log.name()));
     }
 
     /** The call needs a log or a topic of this name, and may fail if one of the partitions is deleted meanwhile. */

@@ -147,6 +147,8 @@ public final class Recipes implements Activity {
 
     /** An append that expects the end of the log has seen all records before it. */
     private void transfer(RandomGenerator random) throws Exception {
+        // upgrades.md: before version 4, "an expected offset is not protected against the commit of a transaction".
+        // KNOWN FAULT: it can hold in a new log of the same name. Bug: ends-at-behind-a-transaction.
         boolean guaranteed = model.version() >= StateVersion.HIDDEN_RECORDS;
         LogInfo log = bank.describe(scene.anyLog(random));
         Scan seen = bank.read(bank.anyNode(random), log, log.startOffset(), 0);
@@ -170,6 +172,7 @@ public final class Recipes implements Activity {
     private void buildTable(RandomGenerator random) throws Exception {
         long beganMs = scene.scheduler.millis();
         long beganIndex = model.index();
+        // upgrades.md: before version 4, "a change of leader can end that time early". Bug: delete-goes-with-its-value.
         boolean guaranteed = model.version() >= StateVersion.DELETE_HOLDS;
         LogInfo log = table.describe(scene.anyLog(random));
         ModelLog expected = model.log(log.id());
@@ -186,7 +189,7 @@ public final class Recipes implements Activity {
             offset = page.nextOffset;
         }
         if (guaranteed
-                && expected.alteredIndex <= beganIndex
+                && expected.keepDeletesIndex <= beganIndex
                 && scene.scheduler.millis() + model.clocks.slackSince(beganIndex)
                         < beganMs + expected.settingOrDay(Setting.KEEP_DELETES_MS)) {
             values.forEach((key, value) -> expected.newest(key, model.index())
@@ -210,6 +213,7 @@ public final class Recipes implements Activity {
             String output = scene.anyLog(random);
             var total = new WrittenRecord(null, scene.newValue());
             model.promises.whenAppended(total, record -> {
+                // KNOWN FAULT: the move can hold in a new log of the same name. Bug: results-without-their-cursor.
                 Long before = processed.put(input.id(), page.nextOffset);
                 check(
                         !model.log(input.id()).exists() || before == null || before == lease.offset(),

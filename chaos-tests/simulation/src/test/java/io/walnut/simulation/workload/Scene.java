@@ -2,6 +2,9 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.simulation.cluster.ScriptedGroup;
@@ -19,7 +22,6 @@ import java.util.random.RandomGenerator;
 /** What the activities on one cluster share. All of them use the same few logs, so that their features meet. */
 public final class Scene {
     public static final String TOPIC = "t";
-
 
     /** The name that the topic has while it is out of the way. */
     static final String FORMER_TOPIC = "t-old";
@@ -41,6 +43,9 @@ public final class Scene {
 
     /** Requests that the network has held back, until an event delivers them. */
     final List<Runnable> lateRequests = new ArrayList<>();
+
+    /** The names of the clients that are undeleting or purging, once for each call. */
+    private final List<String> recovering = new ArrayList<>();
 
     /** The share of the requests that the network delays, or whose answers it loses. */
     public double lossRate;
@@ -175,6 +180,34 @@ public final class Scene {
                         Code.OVERLOADED,
                         log,
                         found -> model.version() < StateVersion.HIDDEN_RECORDS && found.stableOffset() < found.end);
+    }
+
+    /** Purges if the new name is null. */
+    public void recover(
+            NodeService service,
+            CallContext call,
+            String name,
+            ModelLog first,
+            String as,
+            boolean keepsExpired,
+            String client)
+            throws ServiceException {
+        recovering.add(client);
+        try {
+            if (as == null) {
+                model.deletions.purgedByHand.add(first);
+                service.deletedLogs().purge(call, name, first.id);
+            } else {
+                var _ = service.deletedLogs().undelete(call, name, first.id, as, keepsExpired);
+            }
+        } finally {
+            recovering.remove(client);
+        }
+    }
+
+    /** The leader lets only one call at a time undelete or purge a log. */
+    boolean hasRivalRecovery(String client) {
+        return recovering.size() > (recovering.contains(client) ? 1 : 0);
     }
 
     public void holdBack(Runnable request) {

@@ -238,7 +238,7 @@ public final class SmallHeap implements Activity {
     }
 
     private boolean hasDueJob(LogStateMachine state) {
-        long surelyMs = scene.scheduler.millis() - scene.model.clocks.totalSlack() - 1000;
+        long surelyMs = scene.scheduler.millis() - scene.model.clocks.slackSince(scene.model.index()) - 1000;
         return state.logs().describe(BACKLOG).stream()
                 .flatMap(log -> state.queues().unfinished(log.id(), QUEUE).stream())
                 .anyMatch(range -> !range.isLocked() && range.dueMs() < surelyMs);

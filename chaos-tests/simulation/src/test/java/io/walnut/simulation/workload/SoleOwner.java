@@ -5,12 +5,14 @@ import static io.walnut.node.simulation.BrokenRule.check;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.ModelLog;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.command.Command;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 
-/** Makes the calls of a client whose logs nobody else changes, so that the model knows their state exactly before and after each call. */
+/** Makes a client's calls one at a time, and tells their effects on some logs from those of other clients. */
 public final class SoleOwner {
     private final Scene scene;
     private final SimulatedClient client;
@@ -19,11 +21,42 @@ public final class SoleOwner {
     /** Whether an earlier call may still take effect. */
     private boolean inDoubt;
 
-    /** @param owns accepts the names of the client's logs */
+    private boolean disturbed;
+    private boolean changed;
+    private Thread request;
+    private String lastState;
+
+    /** @param owns accepts the names of the logs that the client changes */
     public SoleOwner(Scene scene, SimulatedClient client, Predicate<String> owns) {
         this.scene = scene;
         this.client = client;
         this.owns = owns;
+        this.lastState = state();
+        scene.group.afterCommit.add(this::attribute);
+    }
+
+    private void attribute() {
+        if (client.busy) {
+            String before = lastState;
+            lastState = state();
+            if (!lastState.equals(before)) {
+                boolean own = request != null && request.equals(scene.group.proposer) && !isShared();
+                changed |= own;
+                disturbed |= !own;
+            }
+        }
+    }
+
+    /** One entry can have the appends of several clients. */
+    private boolean isShared() {
+        return scene.group.command(scene.group.commitIndex()) instanceof Command.Append append
+                && !append.allOrNone()
+                && append.items().size() > 1;
+    }
+
+    /** Returns whether others have changed the logs since {@link #awaitEarlierCalls}, so that a prediction may be outdated. */
+    public boolean isDisturbed() {
+        return disturbed;
     }
 
     /** Waits until no earlier call can still take effect, which is the case once a later change has been committed. */
@@ -35,29 +68,38 @@ public final class SoleOwner {
                     (node, call) -> node.service().logs().create(call, "marker", Map.of(), true));
             inDoubt = false;
         }
+        disturbed = false;
+        lastState = state();
     }
 
     /** Makes one attempt at the leader, and demands that a refusal changes nothing. Fails at once while an earlier call is in doubt. */
-    public <T> Reply<T> call(SimulatedClient.Request<T> request) throws InterruptedException {
+    public <T> Reply<T> call(SimulatedClient.Request<T> sent) throws InterruptedException {
         if (inDoubt) {
             return Reply.refusal(ServiceException.unavailable("an earlier call may still take effect"));
         }
         String before = state();
         long beganIndex = scene.model.index();
-        Reply<T> reply = Reply.callAt(client, leader(), request);
+        changed = false;
+        lastState = before;
+        Reply<T> reply = Reply.callAt(client, leader(), (node, call) -> {
+            request = Thread.currentThread();
+            return sent.send(node, call);
+        });
         inDoubt = !reply.isFinal() || reply.inDoubt();
         if (!inDoubt && !reply.ok()) {
             client.environment.sleep(Duration.ofMillis(
                     5)); // usually enough to commit a command that was proposed in spite of the refusal
         }
-        // "Permissions" in docs/develop/queues.md: "If a permission is revoked during the call, an empty dead-letter
-        // log can remain."
-        boolean revoked = reply.code() == ServiceException.Code.PERMISSION_DENIED
-                && !scene.model.accessAt(beganIndex).equals(scene.model.accessAt(scene.model.index()));
+        // queues.md: the dead-letter log "is created first, so it remains, empty, if a permission is revoked during the
+        // call, or if the queue's name is leased or the log has too many cursors". Bug: refusal-after-the-effect.
+        boolean late = (reply.code() == ServiceException.Code.PERMISSION_DENIED
+                        && !scene.model.accessAt(beganIndex).equals(scene.model.accessAt(scene.model.index())))
+                || scene.model.hasRefused(Reason.CURSOR_LEASED, beganIndex)
+                || scene.model.hasRefused(Reason.TOO_MANY_CURSORS, beganIndex);
         String after = state(
-                log -> revoked && log.createdIndex > beganIndex && log.name.endsWith(".dead-letters") && log.end == 0);
+                log -> late && log.createdIndex > beganIndex && log.name.endsWith(".dead-letters") && log.end == 0);
         check(
-                inDoubt || reply.ok() || after.equals(before),
+                inDoubt || reply.ok() || !changed || after.equals(before) || (late && disturbed),
                 "a refused call changes nothing",
                 () -> reply + " has turned " + before + " into " + after);
         return reply;

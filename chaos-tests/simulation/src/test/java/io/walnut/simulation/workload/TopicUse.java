@@ -57,6 +57,11 @@ public final class TopicUse implements Activity {
         return List.of(client.event(4, this::append), client.event(3, this::get), client.event(3, this::read));
     }
 
+    @Override
+    public List<Event> observations() {
+        return List.of(client.event(1, this::get), client.event(1, this::read));
+    }
+
     /** A batch with an idempotency key is repeated until it gets an answer. */
     private void append(RandomGenerator random) throws Exception {
         List<WrittenRecord> records = scene.newRecords(random, Scene.TOPIC + "/0");
@@ -152,10 +157,7 @@ public final class TopicUse implements Activity {
         if (reply.ok()) {
             positions.put(name, reply.value().toString());
         } else if (reply.isFinal() && consistency == Consistency.LINEARIZABLE && index == model.index()) {
-            check(
-                    reply.code() == refusalOfRead(topic.partitions(), position),
-                    "each error has a reason",
-                    reply::toString);
+            check(reply.code() == refusalOfRead(topic.logs(), position), "each error has a reason", reply::toString);
         }
     }
 
@@ -181,7 +183,7 @@ public final class TopicUse implements Activity {
         // The reader has received everything that its node has applied, including the partitions that were added
         // meanwhile.
         long applied = node.member().appliedIndex();
-        List<ModelLog> partitions = topic.partitionsAt(applied);
+        List<ModelLog> partitions = topic.logsAt(applied);
         List<Long> offsets = scan.position().offsets();
         check(
                 offsets.size() == partitions.size()

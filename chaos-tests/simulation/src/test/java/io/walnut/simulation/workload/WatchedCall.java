@@ -58,6 +58,7 @@ final class WatchedCall implements AutoCloseable {
 
     void succeeded() {
         look();
+        // reads.md: "what the node has applied [...] can be arbitrarily old". Bug: record-limit-ignored.
         check(
                 compelling.isEmpty() || lags,
                 "what must be refused is refused",

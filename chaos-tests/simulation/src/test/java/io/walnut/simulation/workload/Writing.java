@@ -123,7 +123,7 @@ public final class Writing implements Activity {
                     new NewBatch.Stamp(stamp.producerId(), 0, stamp.sequence() + records.size(), stamp.beganAt()));
         } catch (ServiceException e) {
             if (writer.inDoubt) {
-                resolve(scene.model.log(log.id()), stamp, records.getFirst());
+                resolve(scene.model.log(log.id()), name, stamp, records.getFirst());
             } else if (e.code() == Code.OUT_OF_SEQUENCE && stamp.sequence() > 0) { // the log has forgotten the producer
                 produce(random, name, List.of(new WrittenRecord(null, scene.newValue())));
             } else {
@@ -132,18 +132,20 @@ public final class Writing implements Activity {
         }
     }
 
-    private void resolve(ModelLog log, NewBatch.Stamp stamp, WrittenRecord first) throws Exception {
+    private void resolve(ModelLog log, String name, NewBatch.Stamp stamp, WrittenRecord first) throws Exception {
         boolean applied = writer.call(
                         scene.reasons()
-                                .log(log.name)
+                                .log(name)
                                 .may(
                                         Code.OUT_OF_SEQUENCE,
                                         () -> scene.model.returns.mayRefuseResolve(
-                                                log.name, stamp.producerId(), stamp.epoch(), stamp.sequence())),
-                        (node, call) -> node.service().producers().resolve(call, log.name, stamp))
+                                                name, stamp.producerId(), stamp.epoch(), stamp.sequence())),
+                        (node, call) -> node.service().producers().resolve(call, name, stamp))
                 > stamp.sequence();
         writer.say("resolves that its append " + (applied ? "was applied" : "was not applied"));
-        if (log.exists()) {
+        // KNOWN FAULT: a new log of the same name answers that the append was not applied. Bug:
+        // evicted-producer-looks-new.
+        if (log.existsAs(name) || scene.model.named(name).count() == 1) {
             check(
                     applied == !scene.model.promises.copies(first).isEmpty(),
                     "resolve tells the outcome",

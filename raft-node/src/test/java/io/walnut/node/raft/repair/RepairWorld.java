@@ -177,7 +177,7 @@ public final class RepairWorld implements World {
         }
     }
 
-    private void snapshot(SimulatedMember member, boolean purge) {
+    private void snapshot(SimulatedMember member, boolean purge) throws IOException {
         scheduler.say(
                 member + " takes a snapshot of entry " + member.applied() + (purge ? ", and purges its log." : "."));
         try {
@@ -185,8 +185,8 @@ public final class RepairWorld implements World {
             if (purge) {
                 member.log.purgeAllBefore(index);
             }
-        } catch (IOException e) {
-            scheduler.say("The snapshot fails.");
+        } catch (WalException e) {
+            scheduler.say("The snapshot fails at a damaged entry.");
         }
     }
 
@@ -462,6 +462,8 @@ public final class RepairWorld implements World {
             }
             checkCopies();
         }
+        // ADR 22: "If a majority has lost entries, no leader can be elected until the operator accepts the loss". Bug:
+        // repair-snapshot-overwrites-last-copy.
         if (raft.leader().isEmpty()
                 && raft.members.stream().filter(this::needsLeader).count() > 1) {
             scheduler.say("A majority has lost entries, and waits for an operator.");

@@ -58,8 +58,8 @@ public final class SocketlessPort {
     }
 
     /** Returns the id of the topic that begins with a log, as Metadata would. */
-    public Uuid topicId(long firstLogId) {
-        return topics.id(new LogInfo(firstLogId, "", 0, 0, false, 0, 0));
+    public Uuid topicId(long firstLogId, String name) {
+        return topics.id(new LogInfo(firstLogId, name, 0, 0, false, 0, 0));
     }
 
     /** Lets the running request of a connection see that its client has gone. */

@@ -1,4 +1,4 @@
-package io.walnut.simulation.operator;
+package io.walnut.simulation.model;
 
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.gaps.OffsetRanges;
@@ -18,10 +18,11 @@ import java.util.TreeMap;
  * Lists every field of a state by its path. A field is compared unless it is named here with a reason, so a restore cannot forget one that is
  * added later.
  */
-final class StateFields {
+public final class StateFields {
     /** These fields are derived from the others, or describe where a member stores its batches. The records are compared separately. */
     private static final Set<String> LOCAL = Set.of(
             "BatchIndex.*",
+            "LogState.producers",
             "LogState.neededLsn",
             "LogState.heapPlace",
             "OffsetRanges.*",
@@ -81,11 +82,12 @@ final class StateFields {
         ignored.addAll(alsoIgnored);
     }
 
-    static Map<String, String> ofCluster(LogStateMachine state) {
+    public static Map<String, String> ofCluster(LogStateMachine state) {
         var all = new StateFields(NOT_IN_A_CLUSTER);
         all.addFields("state", state);
         logs(state).storedInOrder(0).forEachRemaining(log -> {
             all.addFields("log " + log.id, withExtras(log));
+            all.addFields("log " + log.id, log); // images are written from copies, so a copy proves nothing
             if (log.name().equals(LogName.ARCHIVE_PAGES)) { // its gaps follow from the packs, too
                 all.fields.remove("log " + log.id + ".extras.compaction.removed");
             }
@@ -93,7 +95,7 @@ final class StateFields {
         return all.fields;
     }
 
-    static Map<String, String> ofCopy(LogStateMachine state, long logId) {
+    public static Map<String, String> ofCopy(LogStateMachine state, long logId) {
         var all = new StateFields(NOT_IN_A_COPY);
         all.addFields("log", withExtras(logs(state).stored(logId)));
         all.fields.keySet().removeIf(path -> path.contains(".topic.settings[KEEP_LOCAL_"));
