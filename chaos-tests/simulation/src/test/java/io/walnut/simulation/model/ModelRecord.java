@@ -3,6 +3,7 @@ package io.walnut.simulation.model;
 import com.google.common.base.Ascii;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.record.BatchWriter;
+import java.util.Objects;
 
 /** The life of a record, in indexes of the Raft log. The model never forgets one. */
 public final class ModelRecord {
@@ -50,6 +51,19 @@ public final class ModelRecord {
         this.decidedIndex = index;
         this.batchOffset = batch.firstOffset();
         this.batchBytes = batchBytes;
+    }
+
+    /** keys.md: older records of a key "count as removed, too. The same holds if you delete a partition." Bug: trim-hides-newer-records. */
+    public boolean wentWithAPartition(Model model) {
+        String prefix = log.name.replaceFirst("\\d+$", "");
+        return model.allLogs().stream()
+                .filter(other -> !other.exists()
+                        && log.existsAt(other.deletedIndex)
+                        && other.name.startsWith(prefix)
+                        && prefix.endsWith("/"))
+                .flatMap(other -> other.records.values().stream())
+                .anyMatch(newer ->
+                        newer.appendedIndex >= appendedIndex && Objects.equals(newer.payload.key(), payload.key()));
     }
 
     public boolean isLive() {

@@ -250,7 +250,7 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
             return false;
         }
         if (logs.stream().anyMatch(backups.made.get(last).hidden()::contains)) {
-            return onlyDeleted || !logs.getLast().existsAt(last);
+            return onlyDeleted || live.isEmpty();
         }
         // With several logs of one name, the command may ask the operator to choose. backup.md: "If a new log has taken
         // the name, --deleted selects the one that was deleted last." Bug: restore-log-refuses-reused-names.

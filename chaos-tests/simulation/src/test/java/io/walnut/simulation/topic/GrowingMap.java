@@ -30,6 +30,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.random.RandomGenerator;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import jdk.jfr.Event;
 import org.apache.kafka.common.utils.Utils;
@@ -263,7 +264,7 @@ public final class GrowingMap implements Activity {
                 .isPresent();
         if (!reply.isFinal()
                 || !sameTopic
-                || !topic.partitions().containsAll(topic.partitionsAt(beganIndex))
+                || !hasLostNoPartition(knownIndex, beganIndex)
                 || (reply.code() == Code.FENCED && topic.epoch() > epoch)) {
             return Optional.empty();
         }
@@ -275,6 +276,11 @@ public final class GrowingMap implements Activity {
         }
         check(reply.code() != Code.FENCED || append.epoch() < epoch, "each error has a reason", reply::toString);
         return Optional.of(reply);
+    }
+
+    /** Returns whether the topic still has the partitions that it had at these indexes. */
+    private boolean hasLostNoPartition(long... indexes) {
+        return LongStream.of(indexes).allMatch(index -> topic.partitions().containsAll(topic.partitionsAt(index)));
     }
 
     private List<ModelRecord> copies(WrittenRecord payload) {
@@ -358,6 +364,7 @@ public final class GrowingMap implements Activity {
             first.windowMs = Math.min(first.windowMs, windowMs());
         }
         return first.partitionZero.existsAs(TOPIC + "/0")
+                && hasLostNoPartition(first.beganIndex, Math.min(first.acknowledgedIndex, model.index()))
                 && scene.scheduler.millis() + model.clocks.slackSince(first.beganIndex)
                         < first.beganMs + first.windowMs;
     }

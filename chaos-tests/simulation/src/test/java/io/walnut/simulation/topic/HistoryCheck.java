@@ -65,6 +65,7 @@ final class HistoryCheck {
                             || !record.isLive()
                             || !(due || (passed && !record.open))
                             || countsAsTrimmed(record, all)
+                            || record.wentWithAPartition(model)
                             || !wanted.test(record, got.isEmpty() ? null : got.getFirst()),
                     RULE,
                     () -> record + " is missing from " + got);

@@ -91,6 +91,7 @@ public final class KeyMap {
 
     boolean mayBeAbsent(ModelRecord record) {
         return !record.isLive()
+                || record.wentWithAPartition(model)
                 || record.payload.value() == null
                 || record.expiresMs() - model.clocks.slackSince(record.appendedIndex) <= scene.scheduler.millis();
     }
