@@ -284,7 +284,7 @@ final class ShareConsumer {
         for (ShareFetchResponseData.AcquiredRecords range : part.acquiredRecords()) {
             for (long offset = range.firstOffset(); offset <= range.lastOffset(); offset++) {
                 attempts.add((int) range.deliveryCount());
-                if (!log.exists()) {
+                if (!log.exists() || log.namedIndex > asked.index) {
                     continue; // the answer may come from a new partition with the same number
                 }
                 ModelRecord record = log.records.get(offset);

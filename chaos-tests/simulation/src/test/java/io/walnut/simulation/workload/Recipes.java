@@ -216,7 +216,7 @@ public final class Recipes implements Activity {
                 // KNOWN FAULT: the move can hold in a new log of the same name. Bug: results-without-their-cursor.
                 Long before = processed.put(input.id(), page.nextOffset);
                 check(
-                        !model.log(input.id()).exists() || before == null || before == lease.offset(),
+                        !model.log(input.id()).existsAs(input.name()) || before == null || before == lease.offset(),
                         "workers process each record once",
                         () -> record + " begins at " + lease.offset() + ", expected " + before);
             });

@@ -204,7 +204,7 @@ public final class TopicUse implements Activity {
         int known = position == null ? 0 : position.offsets().size();
         if (partitions.isEmpty()
                 || partitions.size() < known
-                || partitions.subList(0, known).stream().anyMatch(log -> log.id > position.newestLogId())) {
+                || (known > 0 && partitions.subList(0, known).stream().mapToLong(log -> log.id).max().orElseThrow() != position.newestLogId())) {
             return Code.LOG_NOT_FOUND;
         }
         return position != null
