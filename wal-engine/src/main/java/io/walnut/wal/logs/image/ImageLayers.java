@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +32,7 @@ public final class ImageLayers {
     /** The logs that have changed since the top layer was captured. Empty without layers, because an image then has all logs. */
     private volatile LogIds changed = new LogIds();
 
+    private final AtomicLong added = new AtomicLong();
     private volatile long lastImageBytes;
     private volatile long imageLogs = Long.MAX_VALUE;
     private volatile long imageBytes = Long.MAX_VALUE;
@@ -115,6 +117,7 @@ public final class ImageLayers {
         var plan = new Plan(kept, new Layer(ThreadLocalRandom.current().nextLong(), new LogIds()), merged);
         changed = new LogIds();
         layers = plan.all();
+        added.incrementAndGet();
         return plan;
     }
 
@@ -166,6 +169,11 @@ public final class ImageLayers {
                 .filter(layer -> layer.file != null && !layer.lost)
                 .map(Layer::written)
                 .toList();
+    }
+
+    /** Returns how many layers have been added so far, including those that are gone again. */
+    public long addedCount() {
+        return added.get();
     }
 
     boolean uses(String name) {

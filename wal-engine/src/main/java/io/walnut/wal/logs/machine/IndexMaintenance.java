@@ -83,6 +83,7 @@ public final class IndexMaintenance implements Closeable {
     private @Nullable IndexMerge merge;
     private @Nullable IndexFileWriter rebuilding;
     private List<IndexFile> layers = List.of(); // when unused files were last deleted
+    private long addedLayers; // at the same time
     private boolean closed;
 
     /** The other indexes that apply the same commands. */
@@ -299,7 +300,9 @@ public final class IndexMaintenance implements Closeable {
         if (replaced.removeIf(IndexFiles::retire)) {
             mayDelete = true;
         }
-        if (!state.images.isCapturing() && !layers.equals(state.images.layers.files())) {
+        long added = state.images.layers.addedCount();
+        if (!state.images.isCapturing() && (added != addedLayers || !layers.equals(state.images.layers.files()))) {
+            addedLayers = added;
             layers = state.images.layers.files();
             mayDelete = true;
         }

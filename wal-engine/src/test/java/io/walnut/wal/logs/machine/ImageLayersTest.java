@@ -133,6 +133,19 @@ class ImageLayersTest {
     }
 
     @Test
+    void aLayerThatIsDroppedBeforeTheNextMaintenanceIsDeleted() throws Exception {
+        start(100, 4);
+        maintain();
+        long _ = saveAndMeasure();
+        assertThat(storage.list()).isNotEmpty();
+
+        state.images.allChanged();
+        maintain();
+
+        assertThat(storage.list()).isEmpty();
+    }
+
+    @Test
     void aFewLargeLogsThatDoNotChangeLeaveTheImage() throws Exception {
         start(10, 1_000);
         for (int i = 0; i < 10_000; i++) {
