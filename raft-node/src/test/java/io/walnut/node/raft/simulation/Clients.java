@@ -40,8 +40,8 @@ final class Clients implements AutoCloseable {
                 if (!leaders.isEmpty() && !oracle.isBehind()) {
                     write(leaders.get(random.nextInt(leaders.size())), random);
                 }
-                if (!members.isEmpty() && !oracle.isBehind()) {
-                    oracle.read(members.get(random.nextInt(members.size())));
+                if (!members.isEmpty()) {
+                    read(members.get(random.nextInt(members.size())), random);
                 }
                 Uninterruptibles.sleepUninterruptibly(Duration.ofMillis(random.nextInt(MAX_PAUSE_MS)));
             }
@@ -49,6 +49,14 @@ final class Clients implements AutoCloseable {
             var broken = new BrokenRule("a call fails only through its future", e.toString());
             broken.initCause(e);
             oracle.report(broken);
+        }
+    }
+
+    /** Some reads come in bursts, because a member lets concurrent reads share their requests. */
+    private void read(Running member, Random random) {
+        for (int left = random.nextInt(4) == 0 ? 15 : 1; left > 0 && !oracle.isBehind(); left--) {
+            oracle.read(member);
+            Uninterruptibles.sleepUninterruptibly(Duration.ofMillis(2));
         }
     }
 

@@ -23,6 +23,7 @@ final class FaultyNetwork {
     private final Set<Link> cut = ConcurrentHashMap.newKeySet();
     private final Set<String> unplugged = ConcurrentHashMap.newKeySet();
     private volatile int faultPercent;
+    private volatile String distant = "";
 
     FaultyNetwork(long seed) {
         random = new Random(seed);
@@ -33,6 +34,11 @@ final class FaultyNetwork {
         faultPercent = percent;
     }
 
+    /** Delays all requests to one member, and the answers that it gets. */
+    void setDistant(String member) {
+        distant = member;
+    }
+
     /** Loses all requests and answers in one direction. */
     void cut(String from, String to) {
         cut.add(new Link(from, to));
@@ -40,6 +46,7 @@ final class FaultyNetwork {
 
     void mendLinks() {
         cut.clear();
+        distant = "";
     }
 
     void unplug(String member) {
@@ -54,6 +61,11 @@ final class FaultyNetwork {
     PeerCall.Interceptor before(String member) {
         return (call, next) -> {
             PeerCall.Handler link = arrived -> deliver(arrived, member, next);
+            if (member.equals(distant)) {
+                return deliverLater(call.copy(), link, MAX_DELAY_MS);
+            } else if (call.from().equals(distant)) {
+                return link.handle(call).thenApplyAsync(answer -> answer, within(MAX_DELAY_MS));
+            }
             return random.nextInt(100) < faultPercent ? disturb(call.copy(), link) : link.handle(call);
         };
     }

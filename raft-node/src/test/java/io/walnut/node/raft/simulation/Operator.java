@@ -1,5 +1,6 @@
 package io.walnut.node.raft.simulation;
 
+import com.google.common.base.Throwables;
 import io.walnut.node.raft.members.ChangeRefusedException;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.MembershipChanges;
@@ -7,6 +8,7 @@ import io.walnut.node.raft.simulation.Machines.Machine;
 import io.walnut.node.raft.simulation.Machines.Running;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.simulation.BrokenRule;
+import io.walnut.wal.io.FaultyStorage;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -78,12 +80,13 @@ final class Operator implements AutoCloseable {
     }
 
     void takeSnapshot(Running member) {
-        begin("take a snapshot at " + member.id(), member.node()::takeSnapshot);
+        begin(member, "take a snapshot at " + member.id(), member.node()::takeSnapshot);
     }
 
     void transferLeadership() {
         machines.latestLeader()
                 .ifPresent(leader -> begin(
+                        leader,
                         "transfer the leadership of " + leader.id(),
                         () -> leader.node().transferLeadership(Duration.ofSeconds(1))));
     }
@@ -94,28 +97,32 @@ final class Operator implements AutoCloseable {
     }
 
     private void change(Running leader, String name, Change change) {
-        begin(name, () -> {
+        begin(leader, name, () -> {
             oracle.changingMembers(leader.node());
             change.make(leader.node().membershipChanges());
             changes.incrementAndGet();
         });
     }
 
-    private void begin(String name, Call call) {
+    private void begin(Running member, String name, Call call) {
         if (current.isDone()) {
             trace.accept("the operator begins to " + name);
             current = CompletableFuture.runAsync(
-                    () -> run(name, call), Thread.ofPlatform().daemon().name("operator")::start);
+                    () -> run(member, name, call), Thread.ofPlatform().daemon().name("operator")::start);
         }
     }
 
-    private void run(String name, Call call) {
+    private void run(Running member, String name, Call call) {
         try {
             call.run();
             trace.accept("done: " + name);
         } catch (ChangeRefusedException | SubmitException | IOException e) {
             trace.accept("cannot " + name + ": " + e.getMessage());
-        } catch (InterruptedException | RuntimeException e) {
+        } catch (InterruptedException | RuntimeException | FaultyStorage.Crash e) {
+            if (!machines.running().contains(member) || Throwables.getRootCause(e) instanceof FaultyStorage.Crash) {
+                trace.accept("cannot " + name + ", because the power of " + member.id() + " has failed");
+                return;
+            }
             var broken = new BrokenRule("an operator's call fails only as declared", name + ": " + e);
             broken.initCause(e);
             oracle.report(broken);

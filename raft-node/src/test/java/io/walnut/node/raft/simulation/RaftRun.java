@@ -55,12 +55,13 @@ final class RaftRun {
                 takeSteps(steps);
             }
             awaitProgress("after the faults");
-            drainWithoutAMinority();
             long term = machines.running().stream()
                     .mapToLong(member -> member.node().term())
                     .max()
                     .orElse(0);
+            List<Machine> down = drainWithoutAMinority();
             cutPower(machines.all());
+            down.forEach(Machine::start);
             startAll();
             awaitProgress("after the last power cut");
             return "Seed %d passed: %d acknowledgements, %d terms, %d power cuts, %d changes of the members"
@@ -103,13 +104,13 @@ final class RaftRun {
         startAll();
     }
 
-    /** "The leader refuses a change that would leave no healthy majority", says docs/operate/members.md. */
-    private void drainWithoutAMinority() throws IOException {
+    /** docs/operate/members.md: "The leader refuses a change that would leave no healthy majority". Returns the minority. */
+    private List<Machine> drainWithoutAMinority() throws IOException {
         Running leader = machines.latestLeader().orElse(null);
-        if (leader == null) {
-            return;
+        Set<String> voters = leader == null ? Set.of() : Oracle.voters(leader.node());
+        if (leader == null || voters.size() < 3) {
+            return List.of();
         }
-        Set<String> voters = Oracle.voters(leader.node());
         List<Machine> followers = machines.all().stream()
                 .filter(machine ->
                         voters.contains(machine.id()) && !machine.id().equals(leader.id()))
@@ -122,6 +123,12 @@ final class RaftRun {
                 2 * ids(down).stream().filter(left::contains).count() < left.size(),
                 "a change leaves a healthy majority",
                 () -> "the voters are " + left + ", of which " + ids(down) + " are down");
+
+        // A member that has missed its drain later stands for election with an old log.
+        operator.drain(leader, down.getFirst().id());
+        long before = oracle.lastAcknowledged();
+        await("no command is acknowledged without a minority", () -> oracle.lastAcknowledged() > before);
+        return down;
     }
 
     private void step(Random choice) throws IOException {
@@ -134,7 +141,7 @@ final class RaftRun {
                 .orElseThrow();
         Machine target = choice.nextInt(3) == 0 ? leader : any;
         List<Machine> some = all.stream().filter(_ -> choice.nextBoolean()).toList();
-        switch (choice.nextInt(24)) {
+        switch (choice.nextInt(27)) {
             case 0, 1 -> changeLatency(target, choice);
             case 2 -> stall(List.of(target), choice.nextInt(3_000));
             case 3, 4 -> stall(some, choice.nextInt(500));
@@ -155,6 +162,10 @@ final class RaftRun {
             case 19, 20 -> {
                 say("the network is whole");
                 machines.network.mendLinks();
+            }
+            case 21, 22, 23 -> {
+                say(any.id() + " is far away");
+                machines.network.setDistant(any.id());
             }
             default -> startAll();
         }
