@@ -46,7 +46,7 @@ final class AccessAdmin {
     static final String WITH_PASSWORD = "sue";
     static final String TOKEN = "the-token-of-tom";
     private static final Principal ADMIN = new Principal(Principal.Role.ADMIN, "root");
-    private static final List<String> VERBS =
+    static final List<String> VERBS =
             List.of("read", "append", "consume", "create", "alter", "trim", "delete", "webhook");
     private static final int MAX_ACLS = 12;
 

@@ -80,6 +80,11 @@ public final class LimitedUsers implements Activity {
     }
 
     @Override
+    public List<LogAction> operations() {
+        return List.of(client.on((random, _) -> work(random)));
+    }
+
+    @Override
     public void afterQuietWeek(RandomGenerator random) {
         client.start(random, this::work);
     }
@@ -97,7 +102,13 @@ public final class LimitedUsers implements Activity {
             admin.client.start(random, admin::change);
         }
         // Random rules refuse most calls for several reasons at once.
-        AccessAdmin.InstalledFile file = random.nextBoolean() ? admin.file(random) : admin.allButOneVerb(random);
+        AccessAdmin.InstalledFile file = switch (random.nextInt(3)) {
+            case 0 -> admin.file(random);
+            case 1 -> admin.allButOneVerb(random);
+            default ->
+                admin.write(List.of(
+                        new Rights.FileRule("anyone", Scene.TOPIC + "/" + random.nextInt(2), AccessAdmin.VERBS)));
+        };
         for (int left = 8; left > 0; left--) {
             owner.awaitEarlierCalls();
             make(random, file, random.nextInt(7) == 0 ? kafka.any(random) : service.any(random));

@@ -76,8 +76,9 @@ record ServiceAttempts(Scene scene) {
     }
 
     Attempt any(RandomGenerator random) {
-        return switch (random.nextInt(8)) {
+        return switch (random.nextInt(9)) {
             case 0 -> appending(random);
+            case 8 -> fencing(ownLog(random));
             case 1, 2 -> managing(random);
             case 3, 4 -> consuming(random);
             case 5, 6 -> reading(random);
@@ -90,6 +91,27 @@ record ServiceAttempts(Scene scene) {
                 .logs().stream().mapToLong(each -> each.writerEpoch).max().orElse(0);
         return NewBatch.of(log, WrittenRecord.encode(List.of(new WrittenRecord(key, scene.newValue()))), 1, "")
                 .withConditions(OptionalLong.empty(), epoch);
+    }
+
+    /** An append in a newer epoch may fence other partitions, but only those to which its client may append. */
+    private Attempt fencing(String log) {
+        NewBatch first = batch(log, null);
+        NewBatch batch = first.withConditions(OptionalLong.empty(), first.writerEpoch() + 1);
+        List<String> fenced = new ArrayList<>(List.of(log));
+        return change(
+                "appends to " + log + " in the next writer epoch",
+                rights -> fenced.stream()
+                        .map(each -> rights.on(Effect.APPEND, each))
+                        .reduce(Verdict.ALLOWED, Verdict::and),
+                (service, call) -> {
+                    long index = service.appends().append(call, batch).get().token();
+                    if (!(scene.group.command(index) instanceof Command.Append all
+                            && all.items().size() > 1)) {
+                        scene.model.logs().stream()
+                                .filter(each -> each.fencedIndex == index)
+                                .forEach(each -> fenced.add(each.name));
+                    }
+                });
     }
 
     private Attempt appending(RandomGenerator random) {

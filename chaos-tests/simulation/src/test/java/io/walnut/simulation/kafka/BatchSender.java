@@ -97,7 +97,9 @@ final class BatchSender {
             List<SentBatch> sent = List.copyOf(pending);
             var errors = new ProducerErrors(scene);
             List<AbstractResponse> responses = brokers.exchange(
-                    brokers.leaderFor(attempt),
+                    begins && attempt == 0 && !scene.calm && random.nextInt(4) == 0
+                            ? brokers.client.anyNode(random)
+                            : brokers.leaderFor(attempt),
                     sent.stream().map(SentBatch::request).toList());
             if (begins && responses.isEmpty()) {
                 repeatedIn.add(log); // with sequence 0, even a copy that is refused makes the producer look new

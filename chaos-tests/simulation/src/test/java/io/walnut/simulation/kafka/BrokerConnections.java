@@ -123,6 +123,15 @@ final class BrokerConnections {
                     connection.stall();
                 }
             }
+            if (answers.size() == 1
+                    && !scene.calm
+                    && !scene.group.leader().equals(Optional.of(node))
+                    && random.nextBoolean()) {
+                client.environment.sleep(
+                        Duration.ofMillis(5)); // the node refuses the first request, and leads at the second
+                scene.scheduler.after(0, () -> scene.group.elect(node));
+                client.environment.sleep(Duration.ofMillis(20));
+            }
             answers.add(connection.send(request));
         }
         Duration timeout = Duration.ofMillis(scene.calm || random.nextInt(4) == 0 ? 30_000 : 500);

@@ -552,6 +552,7 @@ public final class Model {
         if (log.writerEpoch == Command.NO_EPOCH && epoch != Command.NO_EPOCH) {
             transactions.fence(log);
         }
+        log.fencedIndex = epoch > log.writerEpoch ? index : log.fencedIndex;
         log.writerEpoch = epoch;
     }
 
@@ -569,6 +570,13 @@ public final class Model {
         log.archivedEnd = archive().extents(log.id).endOffset();
         removals.judge(log, command, span.log(), span.compaction().removed());
         log.producers.compare();
+        replica.logs()
+                .cursors(log.name)
+                .forEach((name, found) -> check(
+                        queues.of(log).contains(name)
+                                || Long.valueOf(found.offset()).equals(log.cursors.get(name)),
+                        "a cursor is where it was moved",
+                        () -> log.name + " has " + name + " at " + found.offset() + ", expected " + log.cursors));
         long stable = log.stableOffset();
         check(
                 replica.transactions().stableOffset(log.id).orElseThrow() == stable,

@@ -35,6 +35,9 @@ public final class ModelLog {
     /** The last entry after which the log did not find keys, or -1. */
     public long withoutKeysIndex = -1;
 
+    /** The last entry that has raised the writer epoch, or -1. */
+    public long fencedIndex = -1;
+
     /** The last entry that changed the settings. */
     public long alteredIndex;
 

@@ -59,7 +59,7 @@ public final class Recipes implements Activity {
         return List.of(
                 counter.event(
                         6, random -> compareAndSet(random, counter, scene.anyLog(random), Scene.anyKey(random), true)),
-                new Event(2, this::contend),
+                new Event(5, this::contend),
                 bank.event(5, this::transfer),
                 table.event(3, this::buildTable),
                 new Event(5, random -> {
@@ -76,7 +76,9 @@ public final class Recipes implements Activity {
 
     @Override
     public List<LogAction> operations() {
-        return List.of(counter.on((random, log) -> compareAndSet(random, counter, log, Scene.anyKey(random), false)));
+        return List.of(
+                counter.on((random, log) -> compareAndSet(random, counter, log, Scene.anyKey(random), false)),
+                (random, _) -> contend(random));
     }
 
     private static void think(SimulatedClient client, RandomGenerator random) throws InterruptedException {
@@ -90,9 +92,27 @@ public final class Recipes implements Activity {
                 .toList();
         if (!compacted.isEmpty()) {
             String log = Scene.pick(random, compacted).name;
-            String key = Scene.anyKey(random);
-            rivals.forEach(rival -> rival.start(random, own -> compareAndSet(own, rival, log, key, false)));
+            String key = "k0"; // the most frequent one, which probably has a value
+            rivals.forEach(rival -> rival.start(random, own -> {
+                if (own.nextInt(3) > 0) {
+                    compareAndSet(own, rival, log, key, false);
+                } else {
+                    overwrite(own, rival, log, key);
+                }
+            }));
         }
+    }
+
+    /** Writes or deletes a key without a condition, about when the rivals have looked it up. */
+    private void overwrite(RandomGenerator random, SimulatedClient rival, String log, String key) throws Exception {
+        var record = new WrittenRecord(key, random.nextInt(3) == 0 ? scene.newValue() : null);
+        rival.environment.sleep(Duration.ofMillis(random.nextLong(12)));
+        rival.say("appends " + record + " to " + log);
+        NewBatch batch = rival.batch(log, List.of(record), null, OptionalLong.empty());
+        rival.call(
+                1,
+                rival.reasonsToRefuse(batch),
+                (node, call) -> node.service().appends().append(call, batch).get());
     }
 
     /** No update is lost: the new value directly follows the one from which it was computed. */

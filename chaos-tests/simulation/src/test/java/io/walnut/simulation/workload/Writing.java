@@ -3,6 +3,7 @@ package io.walnut.simulation.workload;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.append.AppendSequence;
+import io.walnut.node.service.append.CursorUpdate;
 import io.walnut.node.service.append.NewBatch;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
@@ -13,6 +14,7 @@ import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.KeyChecks;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -50,6 +52,7 @@ public final class Writing implements Activity {
                 writer.event(6, this::appendUnstamped),
                 writer.event(4, random -> appendWithKey(random, scene.anyLog(random))),
                 writer.event(2, this::appendAtomically),
+                writer.event(1, random -> repeatAndMove(random, scene.anyLog(random))),
                 writer.event(3, this::stream),
                 writer.event(2, random -> resume(random, scene.anyLog(random))));
     }
@@ -63,6 +66,8 @@ public final class Writing implements Activity {
     public List<LogAction> operations() {
         return List.of(
                 writer.on((random, log) -> produce(random, log, scene.newRecords(random, log))),
+                writer.on(this::appendInNextEpoch),
+                writer.on(this::repeatAndMove),
                 writer.on((random, _) -> appendAtomically(random)));
     }
 
@@ -160,6 +165,26 @@ public final class Writing implements Activity {
         List<WrittenRecord> records = scene.newRecords(random, log);
         writer.say("appends " + records + " to " + log);
         writer.appendOnce(1, writer.batch(log, records, null, OptionalLong.empty()));
+    }
+
+    private void appendInNextEpoch(RandomGenerator random, String log) throws Exception {
+        NewBatch batch = writer.batch(log, scene.newRecords(random, log), null, OptionalLong.empty());
+        writer.say("appends " + WrittenRecord.decode(batch.records()) + " to " + log + " in the next writer epoch");
+        writer.appendOnce(1, batch.withConditions(OptionalLong.empty(), batch.writerEpoch() + 1));
+    }
+
+    /** keys.md: a repeated batch of an atomic append is skipped, and its cursors move all the same. */
+    private void repeatAndMove(RandomGenerator random, String log) throws Exception {
+        if (!withIdempotencyKey.isEmpty()) {
+            NewBatch batch = withIdempotencyKey.getLast();
+            var move =
+                    new CursorUpdate(log, "mark", scene.anyOffset(random, log), OptionalLong.empty(), Command.NO_EPOCH);
+            writer.say("repeats its last batch with an idempotency key, and moves a cursor of " + log + " to "
+                    + move.offset());
+            writer.call(
+                    writer.reasonsToRefuse(batch).log(log).readable(log, move.offset()),
+                    (node, call) -> node.service().appends().appendAll(call, List.of(batch), List.of(move)));
+        }
     }
 
     private void appendWithKey(RandomGenerator random, String log) throws Exception {
