@@ -78,7 +78,7 @@ record ServiceAttempts(Scene scene) {
     Attempt any(RandomGenerator random) {
         return switch (random.nextInt(9)) {
             case 0 -> appending(random);
-            case 8 -> fencing(ownLog(random));
+            case 8 -> fencing(random);
             case 1, 2 -> managing(random);
             case 3, 4 -> consuming(random);
             case 5, 6 -> reading(random);
@@ -94,17 +94,21 @@ record ServiceAttempts(Scene scene) {
     }
 
     /** An append in a newer epoch may fence other partitions, but only those to which its client may append. */
-    private Attempt fencing(String log) {
-        NewBatch first = batch(log, null);
+    private Attempt fencing(RandomGenerator random) {
+        NewBatch first = batch(TOPIC, Scene.anyKey(random));
         NewBatch batch = first.withConditions(OptionalLong.empty(), first.writerEpoch() + 1);
-        List<String> fenced = new ArrayList<>(List.of(log));
+        List<String> fenced = new ArrayList<>();
         return change(
-                "appends to " + log + " in the next writer epoch",
+                "appends to the topic in the next writer epoch",
                 rights -> fenced.stream()
                         .map(each -> rights.on(Effect.APPEND, each))
-                        .reduce(Verdict.ALLOWED, Verdict::and),
+                        .reduce(rights.onSome(Effect.APPEND, TOPIC), Verdict::and),
                 (service, call) -> {
-                    long index = service.appends().append(call, batch).get().token();
+                    long index = service.router()
+                            .append(call, batch)
+                            .getFirst()
+                            .receipt()
+                            .token();
                     if (!(scene.group.command(index) instanceof Command.Append all
                             && all.items().size() > 1)) {
                         scene.model.logs().stream()

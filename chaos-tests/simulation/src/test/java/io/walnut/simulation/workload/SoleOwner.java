@@ -122,6 +122,7 @@ public final class SoleOwner {
                         log.id,
                         log.start,
                         log.end,
+                        log.live().count(),
                         log.sealed,
                         log.writerEpoch,
                         log.alteredIndex,
