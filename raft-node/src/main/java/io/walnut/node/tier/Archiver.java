@@ -86,6 +86,11 @@ final class Archiver {
         }
     }
 
+    /** Forgets the plan, which other leaders will outdate. */
+    void resign() {
+        plan.clear();
+    }
+
     /** Returns about how many bytes were due when the current packs were planned. For any thread. */
     long backlogBytes() {
         return backlogBytes;

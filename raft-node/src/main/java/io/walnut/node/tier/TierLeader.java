@@ -75,6 +75,7 @@ final class TierLeader {
 
     /** Withdraws the problems that only a leader has. */
     void resign() {
+        archiver.resign();
         sweeper.resign();
         problems.ended(PackRewriter.ERASE);
         problems.ended(READ_LOCAL);
