@@ -210,7 +210,9 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
     /** The model's replica has no files, so this looks at the keys in its heap. */
     private void compareKeys(LogStateMachine model, long timeMs, LogStateMachine state, LogInfo first) {
         long lastAppendMs = model.logs().list(first.name().replaceFirst("/0$", "/"), "", Integer.MAX_VALUE).stream()
-                .filter(log -> state.logs().describe(log.name()).isPresent())
+                .filter(log -> first.name().endsWith("/0")
+                        && LogName.partitionNumber(log.name()) >= 0
+                        && state.logs().describe(log.name()).isPresent())
                 .mapToLong(LogInfo::lastAppendMs)
                 .reduce(first.lastAppendMs(), Math::max);
         long scope = state.logs().describe(first.name()).orElseThrow().id();
