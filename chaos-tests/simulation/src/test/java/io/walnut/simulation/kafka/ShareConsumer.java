@@ -385,7 +385,11 @@ final class ShareConsumer {
             // A release is all or nothing in each partition.
             check(
                     !undisturbed
-                            || !locks.stream().allMatch(lock -> isUndisturbedSince(lock.asked) && lock.record.isLive())
+                            || !locks.stream()
+                                    .allMatch(lock -> isUndisturbedSince(lock.asked)
+                                            && lock.record.isLive()
+                                            && lock.record.log.exists()
+                                            && lock.record.log.namedIndex <= asked.index)
                             || locks.stream().noneMatch(this::isStillLocked),
                     "the end of a session releases its records",
                     locks::toString);

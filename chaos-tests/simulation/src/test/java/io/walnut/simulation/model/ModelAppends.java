@@ -23,6 +23,9 @@ final class ModelAppends {
     /** By the hash of the log and the idempotency key. */
     private final Map<Object, KeyedBatch> keyed = new HashMap<>();
 
+    /** The logs that the present entry has given their first writer epoch. That aborts transactions only after its last batch. */
+    private final List<ModelLog> firstFenced = new ArrayList<>();
+
     private record KeyedBatch(List<WrittenRecord> records, long offset, long expiresMs, long index, boolean ofTopic) {}
 
     /**
@@ -59,6 +62,7 @@ final class ModelAppends {
                 fenceTopic(item, outcome);
             }
         }
+        abortInFencedLogs();
     }
 
     void appendAll(Command.Transaction all, Result result) throws IOException {
@@ -104,9 +108,15 @@ final class ModelAppends {
         for (int slot = 0; slot < outcomes.size(); slot++) {
             fenceTopic(all.items().get(slot), outcomes.get(slot));
         }
+        abortInFencedLogs();
         if (doesRest) {
             all.moves().forEach(model.cursors::move);
         }
+    }
+
+    private void abortInFencedLogs() {
+        firstFenced.forEach(model.transactions::fence);
+        firstFenced.clear();
     }
 
     private void fenceTopic(Command.AppendItem item, Result.AppendOutcome outcome) {
@@ -232,7 +242,11 @@ final class ModelAppends {
         log.activeMs = batch.timestampMs();
         log.activeIndex = model.index();
         log.producers.appended(item, batch);
-        model.fence(log, item.writerEpoch());
+        if (log.writerEpoch == Command.NO_EPOCH && item.writerEpoch() != Command.NO_EPOCH) {
+            firstFenced.add(log);
+        }
+        log.fencedIndex = item.writerEpoch() > log.writerEpoch ? model.index() : log.fencedIndex;
+        log.writerEpoch = item.writerEpoch();
         if (item.keys().idempotency() != null) {
             ModelLog owner = hasTopicKey(item)
                     ? model.topics.partitionsWith(log).stream().findFirst().orElse(log)
