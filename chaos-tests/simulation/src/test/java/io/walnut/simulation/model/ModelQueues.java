@@ -353,8 +353,9 @@ public final class ModelQueues {
         List<ModelRecord> ready = ready(key, timeMs, record -> record.offset < take.belowOffset());
         long count = taken.stream().mapToLong(JobRange::size).sum();
         boolean anyLastAttempt = Stream.concat(
-                queue.jobs.values().stream().filter(job -> job.endedIndex == ModelRecord.NEVER && isDue(job, timeMs)),
-                ready.stream().map(record -> queue.jobs.getOrDefault(record.offset, new Job())))
+                        queue.jobs.values().stream()
+                                .filter(job -> job.endedIndex == ModelRecord.NEVER && isDue(job, timeMs)),
+                        ready.stream().map(record -> queue.jobs.getOrDefault(record.offset, new Job())))
                 .anyMatch(job -> job.attempts + 1 >= queue.settings.maxAttempts());
         boolean tookLastAttempt = taken.stream().anyMatch(range -> range.attempts() >= queue.settings.maxAttempts());
         long delivered = count
@@ -370,7 +371,8 @@ public final class ModelQueues {
         check(
                 repeats || (least <= count && count <= take.count()),
                 "a take gets the jobs that are ready",
-                () -> take + " gets " + taken + " of " + ready + ", and leaves " + model.replica.queues().unfinished(key.logId, key.name));
+                () -> take + " gets " + taken + " of " + ready + ", and leaves "
+                        + model.replica.queues().unfinished(key.logId, key.name));
         taken.forEach(range -> take(take, range, timeMs));
     }
 

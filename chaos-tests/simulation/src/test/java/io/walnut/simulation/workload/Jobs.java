@@ -407,7 +407,10 @@ public final class Jobs implements Activity {
                         : " and a result in " + results.getFirst().log()));
         var answer = new JobOperations.Answer(job.receipt().toString(), outcome, durationMs, "failed");
         Reasons reasons = usesQueue(name)
-                .may(Code.LOCK_LOST, () -> !model.logsOf(name).contains(model.log(job.receipt().logId())));
+                .may(
+                        Code.LOCK_LOST,
+                        () -> !model.logsOf(name)
+                                .contains(model.log(job.receipt().logId())));
         results.forEach(result -> reasons.and(consumer.reasonsToRefuse(result)));
         return consumer.call(
                 reasons, (node, call) -> node.service().jobs().settle(call, name, QUEUE, List.of(answer), results));

@@ -204,7 +204,12 @@ public final class TopicUse implements Activity {
         int known = position == null ? 0 : position.offsets().size();
         if (partitions.isEmpty()
                 || partitions.size() < known
-                || (known > 0 && partitions.subList(0, known).stream().mapToLong(log -> log.id).max().orElseThrow() != position.newestLogId())) {
+                || (known > 0
+                        && partitions.subList(0, known).stream()
+                                        .mapToLong(log -> log.id)
+                                        .max()
+                                        .orElseThrow()
+                                != position.newestLogId())) {
             return Code.LOG_NOT_FOUND;
         }
         return position != null
