@@ -28,6 +28,7 @@ public final class Nemesis {
     private static final long NOT_OVER = -1;
 
     private static final Duration READY = Duration.ofMinutes(3);
+    private static final Duration RESTART = Duration.ofMinutes(1);
 
     /** A fault that was injected: what it hit, and when it began and was healed, in nanoseconds of the run's clock. */
     public record Injected(String fault, FaultClass faultClass, List<String> hit, long begun, long healed) {
@@ -90,6 +91,22 @@ public final class Nemesis {
             cluster.startAll(); // nodes that have ended by themselves, like a supervisor
         }
         sleep(third, 1);
+    }
+
+    /**
+     * Waits until all nodes are ready, and then lets them serve for a third of a period. On a busy machine, a node may need more than a
+     * period to start, and would otherwise be killed again before it has served anything.
+     */
+    public void letServe() throws InterruptedException {
+        if (stopped.getCount() == 0) {
+            return;
+        }
+        try {
+            cluster.awaitReady(RESTART);
+        } catch (IOException e) {
+            return; // the next period starts the node again, and the end of the run reports one that stays away
+        }
+        sleep(period.toNanos() / 3, 1);
     }
 
     /**

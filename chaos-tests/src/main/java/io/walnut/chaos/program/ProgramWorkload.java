@@ -63,6 +63,12 @@ public final class ProgramWorkload implements Workload, AutoCloseable {
         return beside.usesKafka();
     }
 
+    /** A program proves nothing unless it gets work done between the faults. */
+    @Override
+    public boolean needsRecovery() {
+        return true;
+    }
+
     @Override
     public int clients(int suggested) {
         return beside.clients(suggested);

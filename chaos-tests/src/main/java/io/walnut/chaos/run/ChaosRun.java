@@ -380,6 +380,9 @@ public final class ChaosRun {
             while (records.now() < end && !stopped && stall.isEmpty()) {
                 if (settings.hold == null) {
                     injector.period();
+                    if (settings.workload.needsRecovery()) {
+                        injector.letServe();
+                    }
                 } else {
                     injector.alone(settings.hold, RECOVERY);
                 }

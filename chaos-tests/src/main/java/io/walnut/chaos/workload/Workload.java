@@ -19,6 +19,11 @@ public interface Workload {
         return false;
     }
 
+    /** Returns whether the cluster must have recovered from each group of faults before the next one begins. */
+    default boolean needsRecovery() {
+        return false;
+    }
+
     /** Returns the number of clients. */
     default int clients(int suggested) {
         return suggested;

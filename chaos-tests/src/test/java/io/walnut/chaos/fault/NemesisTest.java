@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.Processes;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,6 +21,7 @@ class NemesisTest {
     /** Writes down what is done to it. */
     private static final class Patient implements Cluster, Processes {
         private final List<String> done = new ArrayList<>();
+        private boolean staysAway;
 
         @Override
         public String kind() {
@@ -67,7 +69,12 @@ class NemesisTest {
         }
 
         @Override
-        public void awaitReady(Duration timeout) {}
+        public void awaitReady(Duration timeout) throws IOException {
+            done.add("await");
+            if (staysAway) {
+                throw new IOException("node n1 has ended");
+            }
+        }
 
         @Override
         public void close() {}
@@ -125,7 +132,21 @@ class NemesisTest {
                 .singleElement()
                 .satisfies(fault -> assertThat(fault.healed() - fault.begun()).isGreaterThanOrEqualTo(time.toNanos()));
         assertThat(nemesis.ended()).hasSize(3).first().isEqualTo("pause-all: node n1 has ended by itself");
-        assertThat(patient.done).endsWith("resume n3", "start n1", "start n2", "start n3");
+        assertThat(patient.done).endsWith("resume n3", "start n1", "start n2", "start n3", "await");
+    }
+
+    @Test
+    void theNodesServeOnlyOnceTheyAreReadyAndOneThatStaysAwayDoesNotEndTheRun() throws Exception {
+        Patient patient = new Patient();
+        Nemesis nemesis = new Nemesis(patient, FAULTS, 1, Duration.ofMillis(3), System::nanoTime);
+
+        nemesis.letServe();
+        patient.staysAway = true;
+        nemesis.letServe();
+        nemesis.stop();
+        nemesis.letServe();
+
+        assertThat(patient.done).containsExactly("await", "await");
     }
 
     private static List<Nemesis.Injected> periods(Cluster cluster, long seed) throws Exception {
