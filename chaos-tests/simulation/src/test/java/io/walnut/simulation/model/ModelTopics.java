@@ -209,12 +209,12 @@ public final class ModelTopics {
     }
 
     /**
-     * KNOWN FAULT: if a log that joins has no space for a cursor, or has a lease on the name of a queue, the topic silently loses that cursor
-     * or queue. Bug: joining-log-drops-a-queue.
+     * upgrades.md: before version 6, "the topic loses the cursors and queues for which that log has no room, and each queue whose name is
+     * leased". Bug: joining-log-drops-a-queue.
      */
     private void addCursors(Topic topic, ModelLog log) {
         Set<String> found = model.replica.logs().cursors(log.name).keySet();
-        if (log.createdIndex < model.index()) {
+        if (log.createdIndex < model.index() && model.version() < StateVersion.KEPT_TOPIC_CURSORS) {
             boolean full = found.size() == model.limits.maxCursors;
             topic.cursors.removeIf(cursor -> full && !found.contains(cursor));
             topic.queues

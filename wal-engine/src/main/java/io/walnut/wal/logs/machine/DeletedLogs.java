@@ -105,7 +105,8 @@ public final class DeletedLogs {
                     Reason.LOG_NOT_FOUND, "there is no deleted log or topic with the id " + undelete.id());
         }
         var publishing = new Publishing(state);
-        return publishing.refuse(undelete.name(), deletion.partitions(), false).orElseGet(() -> {
+        LogState first = Objects.requireNonNull(recoverable.get(deletion)).getFirst();
+        return publishing.refuse(first, undelete.name(), deletion.partitions(), false).orElseGet(() -> {
             List<LogState> all = take(deletion);
             all.forEach(log -> log.setDeletion(null));
             Map<Setting, Long> changes = undelete.changes();

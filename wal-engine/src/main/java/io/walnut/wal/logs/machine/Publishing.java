@@ -18,10 +18,11 @@ record Publishing(LogStateMachine state) {
     /**
      * Returns the reason why the logs cannot be published under this name, or empty if they can.
      *
+     * @param first has the cursors with which the first log would be published
      * @param partitions 0 for a single log
      * @param replaces whether existing logs that have never had a record may be replaced
      */
-    Optional<Result> refuse(String name, int partitions, boolean replaces) {
+    Optional<Result> refuse(LogState first, String name, int partitions, boolean replaces) {
         var series = new LogSeries(name, Command.ANY_LOG, partitions);
         Optional<String> problem = LogName.problem(series.logName(Math.max(0, partitions - 1)));
         if (problem.isPresent()) {
@@ -41,7 +42,11 @@ record Publishing(LogStateMachine state) {
                 .filter(log -> !replaces || log.endOffset() > 0 || log.info().sealed())
                 .findFirst()
                 .map(LogStateMachine::exists);
-        return partitions > 0 || !inTheWay.isEmpty() ? taken : state.topicCommands.refuseCreation(name, Map.of());
+        if (partitions > 0) {
+            return taken;
+        }
+        return (inTheWay.isEmpty() ? state.topicCommands.refuseCreation(name, Map.of()) : taken)
+                .or(() -> state.topicCommands.refuseJoin(name, first));
     }
 
     /** Returns the existing logs whose names conflict with the series. For a topic, this includes the numbered logs that would join it. */

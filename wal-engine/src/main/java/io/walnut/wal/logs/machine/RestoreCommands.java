@@ -93,7 +93,7 @@ record RestoreCommands(LogStateMachine state) {
             return LogStateMachine.exists(logs.getFirst());
         }
         var publishing = new Publishing(state);
-        return publishing.refuse(finish.name(), partitions, true).orElseGet(() -> {
+        return publishing.refuse(sources.getFirst(), finish.name(), partitions, true).orElseGet(() -> {
             for (int number = 0; number < logs.size(); number++) {
                 LogState log = logs.get(number);
                 state.byId.beforeChange(log);

@@ -4,19 +4,26 @@ import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TopicState;
+import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.command.QueueRequest;
+import io.walnut.wal.logs.state.CursorState;
+import io.walnut.wal.logs.state.Cursors;
 import io.walnut.wal.logs.state.LogState;
 import java.util.EnumMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -107,12 +114,43 @@ final class TopicCommands {
         int partitions = first.topic().partitions();
         if (number == partitions) {
             return refuseGrowth(first, number + 1)
+                    .or(() -> refuseJoin(name, null))
                     .or(() -> LogStateMachine.conflict(null, settingsOfNew(name, settings)));
         }
         return first.topic().declared()
                 ? refusal("'" + name + "' would leave a hole in the topic '" + LogName.parent(name)
                         + "', whose next partition is " + partitions + "; add partitions with 'walnut log grow'")
                 : Optional.empty();
+    }
+
+    /**
+     * Returns why a log cannot get this name, if it or a log that would join the topic with it has no room for the topic's cursors.
+     *
+     * @param existing the log if it has cursors already, or null for a new one
+     */
+    Optional<Result> refuseJoin(String name, @Nullable LogState existing) {
+        LogState replaced = state.log(name);
+        LogState first = replaced != null ? topics.firstOf(replaced) : firstBefore(name);
+        if (first == null || state.version() < StateVersion.KEPT_TOPIC_CURSORS) {
+            return Optional.empty();
+        }
+        String topic = LogName.parent(name);
+        Set<String> names = new HashSet<>(first.topic().cursors());
+        names.addAll(first.topic().queues().keySet());
+        Stream<LogState> following = IntStream.range(LogName.partitionNumber(name) + 1, LogSeries.MAX_LOGS)
+                .mapToObj(number -> state.log(topic + "/" + number))
+                .takeWhile(log -> log != null && replaced == null);
+        return Stream.concat(Stream.ofNullable(existing), following)
+                .filter(log -> !hasRoom(log, names))
+                .findFirst()
+                .flatMap(log -> refusal("log '" + log.name() + "' would join the topic '" + topic
+                        + "', but has too many cursors to get those of the topic; remove some from either, or choose another name"));
+    }
+
+    private static boolean hasRoom(LogState log, Set<String> cursors) {
+        Set<String> all = new HashSet<>(cursors);
+        all.addAll(log.cursors().keySet());
+        return all.size() <= Threshold.CURSORS.or(Cursors.MAX);
     }
 
     Optional<Result> refuseGrowth(LogState first, int partitions) {
@@ -234,8 +272,8 @@ final class TopicCommands {
     }
 
     /**
-     * Gives an existing log the cursors and queues of its topic. If the log cannot get one of them, or uses it in another way, that cursor
-     * or queue is removed from the topic.
+     * Gives an existing log the cursors and queues of its topic. A cursor with the name of a queue becomes that queue, and loses its lease.
+     * In version 5, the topic instead loses a queue whose name is leased, and whatever the log has no room for.
      */
     private void addCursors(LogState first, LogState log) {
         TopicState topic = first.topic();
@@ -248,6 +286,10 @@ final class TopicCommands {
         new TreeMap<>(topic.queues()).forEach((queue, settings) -> {
             if (!log.queues().containsKey(queue)) {
                 state.byId.beforeChange(log);
+                CursorState cursor = log.cursors().get(queue);
+                if (cursor != null && state.version() >= StateVersion.KEPT_TOPIC_CURSORS) {
+                    boolean _ = log.commitCursor(queue, cursor.offset());
+                }
                 if (state.queues.configure(new QueueRequest.Configure(log.id, queue, settings, 0), state.timeMs())
                         != null) {
                     store(first, first.topic().without(queue));

@@ -28,6 +28,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.LongStream;
 
 /**
  * The commands of the tables that {@link StateTablesTest} runs. A line has words, followed by options such as {@code records=2} or {@code
@@ -94,6 +95,13 @@ final class TableCommands {
                 String id = word();
                 require(new Command.InitTransactions(nowMs, id, 60_000, option("producer", 0), null));
                 yield apply(new Command.JoinTransaction(nowMs, id, instance(id), List.of(id(word()))));
+            }
+            case "fill-cursors" -> {
+                long log = id(word());
+                List<Command.CursorMove> moves = LongStream.range(0, number())
+                        .mapToObj(number -> new Command.CursorMove(log, "reader-" + number, -1, 0, 0))
+                        .toList();
+                yield apply(new Command.Transaction(nowMs, List.of(), moves));
             }
             case "backup" -> backUp();
             case "copy" -> copy(word(), word());
