@@ -27,7 +27,7 @@ final class FinalChecks {
 
     private static final Path OPEN_FILES = Path.of("/proc/self/fd");
 
-    /** The classes and fields that may have elements although no log is left. */
+    /** The classes and fields that may have elements although no log is left. Bug: returned-logs-leak. */
     private static final Set<String> MAY_STAY = Set.of(
             // These have a fixed size.
             "NodeConfig",

@@ -1,6 +1,7 @@
 package io.walnut.simulation;
 
 import com.google.common.collect.Sets;
+import io.walnut.simulation.model.StateFields;
 import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
 import java.util.ArrayDeque;
@@ -57,7 +58,7 @@ final class Leftovers {
             for (Field field : type.getDeclaredFields()) {
                 String name = type.getSimpleName() + "." + field.getName();
                 if (!Modifier.isStatic(field.getModifiers()) && !ignored.contains(name)) {
-                    visit(name, read(field, owner));
+                    visit(name, StateFields.read(field, owner));
                 }
             }
         }
@@ -69,15 +70,6 @@ final class Leftovers {
             sizes.merge(field, elements.size(), Integer::sum);
         } else {
             add(content);
-        }
-    }
-
-    private static Object read(Field field, Object owner) {
-        try {
-            field.setAccessible(true);
-            return field.get(owner);
-        } catch (IllegalAccessException e) {
-            throw new IllegalStateException(e);
         }
     }
 }

@@ -19,7 +19,7 @@ import io.walnut.simulation.workload.Administration;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
-import io.walnut.simulation.workload.SoleOwner;
+import io.walnut.simulation.workload.SerialCaller;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
@@ -43,7 +43,7 @@ public final class LimitedUsers implements Activity {
     private final Model model;
     private final AccessAdmin admin;
     private final SimulatedClient client;
-    private final SoleOwner owner;
+    private final SerialCaller caller;
     private final ServiceAttempts service;
     private final KafkaAttempts kafka;
 
@@ -64,7 +64,7 @@ public final class LimitedUsers implements Activity {
         this.model = scene.model;
         this.admin = new AccessAdmin(scene);
         this.client = new SimulatedClient(scene, "A limited user");
-        this.owner = new SoleOwner(scene, client, log -> ServiceAttempts.isOwn(log) || log.startsWith(NUMBERED + "/"));
+        this.caller = new SerialCaller(scene, client, log -> ServiceAttempts.isOwn(log) || log.startsWith(NUMBERED + "/"));
         this.service = new ServiceAttempts(scene);
         this.kafka = new KafkaAttempts(scene);
     }
@@ -94,7 +94,7 @@ public final class LimitedUsers implements Activity {
         if (model.version() < StateVersion.ACCESS_TABLE) {
             return;
         }
-        owner.awaitEarlierCalls();
+        caller.awaitEarlierCalls();
         if (random.nextInt(4) > 0) {
             prepareLogs(random);
         }
@@ -110,7 +110,7 @@ public final class LimitedUsers implements Activity {
                         new Rights.FileRule("anyone", Scene.TOPIC + "/" + random.nextInt(2), AccessAdmin.VERBS)));
         };
         for (int left = 8; left > 0; left--) {
-            owner.awaitEarlierCalls();
+            caller.awaitEarlierCalls();
             make(random, file, random.nextInt(7) == 0 ? kafka.any(random) : service.any(random));
         }
         if (random.nextInt(4) == 0) {
@@ -124,8 +124,8 @@ public final class LimitedUsers implements Activity {
     private void prepareLogs(RandomGenerator random) throws Exception {
         Map<Setting, Long> settings = Map.of(Setting.COMPACT_BY_KEY, 1L);
         long requestId = random.nextLong();
-        var _ = owner.call((node, call) -> node.service().logs().create(call, ServiceAttempts.LOG, settings, true));
-        var _ = owner.call((node, call) -> {
+        var _ = caller.call((node, call) -> node.service().logs().create(call, ServiceAttempts.LOG, settings, true));
+        var _ = caller.call((node, call) -> {
             node.service().topics().create(call, ServiceAttempts.TOPIC, 2, settings, requestId);
             return true;
         });
@@ -135,7 +135,7 @@ public final class LimitedUsers implements Activity {
     private void fillGap(RandomGenerator random) throws Exception {
         String first = NUMBERED + "/0";
         String second = NUMBERED + "/1";
-        Reply<?> prepared = owner.call((node, call) -> {
+        Reply<?> prepared = caller.call((node, call) -> {
             if (model.find(first).isPresent()) {
                 node.service().logs().delete(call, first, Command.ANY_LOG, false);
             }
@@ -162,12 +162,12 @@ public final class LimitedUsers implements Activity {
     /** Lets a user bring back or purge a log or a topic, with rules that lack at most one permission. */
     private void recover(RandomGenerator random) throws Exception {
         String name = Scene.pick(random, List.of(ServiceAttempts.TOPIC, ServiceAttempts.LOG));
-        owner.awaitEarlierCalls();
-        var _ = owner.call((node, call) -> {
+        caller.awaitEarlierCalls();
+        var _ = caller.call((node, call) -> {
             node.service().topics().delete(call, TopicName.of(name));
             return true;
         });
-        owner.awaitEarlierCalls();
+        caller.awaitEarlierCalls();
         List<ModelDeletions.Deleted> all = model.deletions.all().stream()
                 .filter(deleted -> deleted.name().equals(name))
                 .toList();
@@ -203,7 +203,7 @@ public final class LimitedUsers implements Activity {
         long began = model.index();
         client.say("with the name " + user + " " + attempt.predicate());
         Reply<Object> reply = attempt.kind() == Attempt.Kind.CHANGE
-                ? owner.call(request)
+                ? caller.call(request)
                 : Reply.callAt(
                         client,
                         random.nextBoolean()

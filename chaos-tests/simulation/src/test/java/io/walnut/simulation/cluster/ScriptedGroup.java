@@ -42,6 +42,9 @@ public final class ScriptedGroup implements Closeable {
     /** The thread that has proposed the last committed command. */
     public Thread proposer;
 
+    /** The last entry that any node has applied. */
+    public long appliedIndex = -1;
+
     /** Counts the elections, and the changes of a node's connection. */
     public long changes;
 

@@ -146,6 +146,7 @@ final class ScriptedMember implements RaftMember {
             node.checkState(replicated.state());
         }
         applied = index;
+        group.appliedIndex = Math.max(group.appliedIndex, index);
         Optional.ofNullable(unanswered.remove(index))
                 .ifPresent(answer ->
                         answer.complete(new Applied(index, entry.result().duplicate())));

@@ -126,7 +126,7 @@ final class BatchSender {
                     boolean mayBePinned = hasAborted && !scene.calm && error == Errors.UNKNOWN_PRODUCER_ID;
                     check(
                             !lostSequence
-                                    || (transactionalId != null && scene.model.limits.hasEvicted(log))
+                                    || (transactionalId != null && wasEvicted(log))
                                     || !mustContinue
                                     || repeatedIn.contains(log)
                                     || reusedIn.contains(log)
@@ -149,7 +149,14 @@ final class BatchSender {
         return pending.isEmpty() ? Errors.NONE : Errors.REQUEST_TIMED_OUT;
     }
 
-    /** "Idle producers" in docs/reference/errors.md: under another name, a log's producers "begin at sequence 0". */
+    /** errors.md: "If the log has forgotten a producer, a retry [...] fails". Bug: forgotten-kafka-producer. */
+    private boolean wasEvicted(String log) {
+        return scene.model
+                .partitionSince(log, -1)
+                .anyMatch(each -> each.producers.evicted.contains(producer.producerId()));
+    }
+
+    /** errors.md: under another name, a log's producers "begin at sequence 0". Bug: undelete-restarts-producers. */
     private boolean wasRestarted(String log) {
         return scene.model
                 .partitionSince(log, -1)
@@ -171,7 +178,7 @@ final class BatchSender {
     }
 
     private void judge(ModelRecord record, WrittenRecord before, int sequenceBefore) {
-        // errors.md: after an undelete, "a sequence from before is refused". The transaction can then only abort.
+        // errors.md: after an undelete, "A sequence from before is refused." The transaction can then only abort.
         boolean refused = transactionalId != null
                 && scene.model.returns.mayRefuseAppend(
                         record.log.name, producer.producerId(), producer.epoch(), sequenceBefore);

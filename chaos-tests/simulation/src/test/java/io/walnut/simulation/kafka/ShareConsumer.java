@@ -383,6 +383,7 @@ final class ShareConsumer {
                     && now().timeMs < asked.timeMs + 1000;
             Collection<Lock> locks = List.copyOf(held.values());
             // A release is all or nothing in each partition.
+            // KNOWN FAULT: the locks of a deleted log can be neither released nor renewed. Bug: locks-not-renewed.
             check(
                     !undisturbed
                             || !locks.stream()

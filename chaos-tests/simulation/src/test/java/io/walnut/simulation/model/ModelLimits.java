@@ -38,12 +38,8 @@ public final class ModelLimits {
         this.model = model;
     }
 
-    /**
-     * Returns whether a log of this name has forgotten a producer because it had too many. Such a log may also refuse other producers that
-     * began before then.
-     */
-    public boolean hasEvicted(String name) {
-        return model.partitionSince(name, -1).anyMatch(log -> !log.producers.evicted.isEmpty());
+    public long jobsInHeap() {
+        return model.replica.heapUsage().jobs().count();
     }
 
     /** Returns whether a new transactional id may have to wait for an eviction. */

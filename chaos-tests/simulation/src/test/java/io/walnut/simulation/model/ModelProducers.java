@@ -137,7 +137,10 @@ public final class ModelProducers {
         }
     }
 
-    /** Follows the table in "Idle producers". Version 5 of the state keeps the producers, and the leader refuses them. */
+    /**
+     * Follows the table in errors.md: "Each such rename ends one epoch". Version 5 of the state keeps the producers, and the leader refuses
+     * them. Bug: first-rename-ends-epochs.
+     */
     void renamed() {
         if (model.version() < StateVersion.RETURNED_LOGS) {
             return;

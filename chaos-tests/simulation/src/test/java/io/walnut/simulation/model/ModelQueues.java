@@ -352,6 +352,7 @@ public final class ModelQueues {
                 && queue.jobs.values().stream().anyMatch(job -> job.requestId == take.requestId());
         List<ModelRecord> ready = ready(key, timeMs, record -> record.offset < take.belowOffset());
         long count = taken.stream().mapToLong(JobRange::size).sum();
+        // queues.md: the last attempt "is delivered alone". Bug: waiting-job-holds-up-new-ones.
         boolean anyLastAttempt = Stream.concat(
                         queue.jobs.values().stream()
                                 .filter(job -> job.endedIndex == ModelRecord.NEVER && isDue(job, timeMs)),

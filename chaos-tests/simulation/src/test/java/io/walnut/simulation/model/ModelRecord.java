@@ -53,7 +53,7 @@ public final class ModelRecord {
         this.batchBytes = batchBytes;
     }
 
-    /** keys.md: older records of a key "count as removed, too. The same holds if you delete a partition." Bug: trim-hides-newer-records. */
+    /** keys.md: older records of a key "count as removed, too. The same holds if you delete a partition." Bug: deleted-partition-hides-newer-values. */
     public boolean wentWithAPartition(Model model) {
         String prefix = log.name.replaceFirst("\\d+$", "");
         return model.allLogs().stream()

@@ -136,7 +136,7 @@ record RemovalRules(Model model) {
     private boolean mayCompact(ModelRecord record, Command.Compact compact) {
         ModelLog log = record.log;
         long beganMs = compact.compaction().timestampMs() - model.clocks.slackSince(record.appendedIndex);
-        // KNOWN FAULT: an older state cannot reject a command that was on its way when the lag was raised.
+        // upgrades.md: before version 4, "A compaction that is under way does not notice that its lag was raised."
         // Bug: sorted-offsets-remove-too-much.
         boolean overtaken = compact.lagMs() == Command.Compact.ANY_LAG
                 && beganMs <= log.lagRaisedMs

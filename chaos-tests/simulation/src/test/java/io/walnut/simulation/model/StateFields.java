@@ -149,7 +149,7 @@ public final class StateFields {
         }
     }
 
-    private static Object read(Field field, Object owner) {
+    public static Object read(Field field, Object owner) {
         try {
             field.setAccessible(true);
             return field.get(owner);

@@ -3,10 +3,15 @@ package io.walnut.simulation.model;
 import java.util.ArrayList;
 import java.util.List;
 
-/** How far wrong clocks may have moved a time. clocks.md: "records can expire an hour early". Bug: wrong-clock-ends-expiry. */
+/**
+ * How far wrong clocks may have moved a time. clocks.md: "records can expire an hour early". Beyond a minute, the leader also resets the time,
+ * and if a leap undoes that, records "count as that much younger" once more. Bug: wrong-clock-ends-expiry.
+ */
 public final class WrongClocks {
     /** A leader keeps its own clock up to this difference from the median. */
     private static final long TOLERATED_MS = 5000;
+
+    private static final long RESET_BEYOND_MS = 60_000;
 
     // After this much time and this many entries, no command with a wrong time is still on its way.
     private static final long SETTLE_MS = 10_000;
@@ -77,9 +82,9 @@ public final class WrongClocks {
     public long slackSince(long index) {
         long slackMs = 0;
         for (Fault fault : faults) {
-            slackMs += fault.harmful && fault.settledIndex >= index ? 2 * Math.abs(fault.errorMs) : 0;
+            slackMs += fault.harmful && fault.settledIndex >= index ? Math.abs(fault.errorMs) : 0;
         }
-        return slackMs;
+        return slackMs > RESET_BEYOND_MS ? 2 * slackMs : slackMs;
     }
 
     /** Returns the slack for a span that may have begun at any time. */

@@ -199,12 +199,21 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
                         && log.records.values().stream()
                                 .anyMatch(record -> record.appendedIndex <= index
                                         && (record.open || record.decidedIndex > index)))) {
-            List.of(found, wanted).forEach(fields -> fields.remove("log.packedProducers"));
+            found.put("log.packedProducers", producerIds(pages.state(), copy.id()));
+            wanted.put("log.packedProducers", producerIds(expected.expected, source.id()));
         }
         check(
                 found.equals(wanted),
                 RULE,
                 () -> source.name() + " and the model at index " + index + " are " + Maps.difference(found, wanted));
+    }
+
+    private static String producerIds(LogStateMachine state, long logId) {
+        return state.producers().of(logId).stream()
+                .map(info -> info.producer().producerId())
+                .sorted()
+                .toList()
+                .toString();
     }
 
     /** The model's replica has no files, so this looks at the keys in its heap. */

@@ -246,14 +246,13 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
                                 || log.records.values().stream().noneMatch(ModelRecord::isArchived))) {
             return true;
         }
+        // KNOWN FAULT: the search by name can fail if the name has had several logs. Bug: restore-log-refuses-reused-names.
         if (logs.stream().anyMatch(log -> !log.renames().isEmpty())) {
             return false;
         }
         if (logs.stream().anyMatch(backups.made.get(last).hidden()::contains)) {
             return onlyDeleted || live.isEmpty();
         }
-        // With several logs of one name, the command may ask the operator to choose. backup.md: "If a new log has taken
-        // the name, --deleted selects the one that was deleted last." Bug: restore-log-refuses-reused-names.
         if (onlyDeleted || logs.size() != 1) {
             return false;
         }

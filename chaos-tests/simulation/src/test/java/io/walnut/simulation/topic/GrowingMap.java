@@ -364,7 +364,12 @@ public final class GrowingMap implements Activity {
             first.windowMs = Math.min(first.windowMs, windowMs());
         }
         return first.partitionZero.existsAs(TOPIC + "/0")
-                && hasLostNoPartition(first.beganIndex, Math.min(first.acknowledgedIndex, model.index()))
+                && first.append.records().stream()
+                        .flatMap(record -> model.promises.copies(record).stream())
+                        .allMatch(copy -> topic.partitions().contains(copy.log))
+                // upgrades.md: "Each partition keeps its own idempotency keys", so they go with it.
+                && (!first.perPartition
+                        || hasLostNoPartition(first.beganIndex, Math.min(first.acknowledgedIndex, model.index())))
                 && scene.scheduler.millis() + model.clocks.slackSince(first.beganIndex)
                         < first.beganMs + first.windowMs;
     }
@@ -384,7 +389,7 @@ public final class GrowingMap implements Activity {
 
     /**
      * upgrades.md, for keys that only the partitions know: "A repeat is recognised after the topic has grown, unless the first attempt was
-     * still under way." KNOWN FAULT: the three other cases. Bug: repeat-forgotten-after-growth.
+     * still under way", and the cases that follow there. Bug: repeat-forgotten-after-growth.
      */
     private boolean mayMissRepeat(FirstAttempt first) {
         String key = first.append.conditionKey();

@@ -8,11 +8,11 @@ import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.SimulatedClient;
-import io.walnut.simulation.workload.SoleOwner;
+import io.walnut.simulation.workload.SerialCaller;
 import java.util.Optional;
 
-/** Makes calls whose answer is known beforehand. */
-record PredictedCalls(SimulatedClient client, SoleOwner owner) {
+/** Makes calls whose answer is known beforehand, unless another client changes the same logs during the call. Bug: topic-with-a-hole. */
+record PredictedCalls(SimulatedClient client, SerialCaller caller) {
     interface Change {
         void make(NodeService service, CallContext call) throws ServiceException;
     }
@@ -36,16 +36,16 @@ record PredictedCalls(SimulatedClient client, SoleOwner owner) {
     }
 
     <T> Optional<T> expect(Code refusal, Query<T> query) throws InterruptedException {
-        String before = owner.state();
-        Reply<T> reply = owner.call((node, call) -> query.ask(node.service(), call));
+        String before = caller.state();
+        Reply<T> reply = caller.call((node, call) -> query.ask(node.service(), call));
         check(
-                !reply.isFinal() || owner.isDisturbed() || reply.code() == refusal,
+                !reply.isFinal() || caller.isDisturbed() || reply.code() == refusal,
                 "a call on a topic is refused exactly if the manual says so",
                 () -> "found " + reply + ", expected " + (refusal == null ? "success" : refusal) + " with " + before);
-        return Optional.ofNullable(reply.value()).filter(_ -> !owner.isDisturbed());
+        return Optional.ofNullable(reply.value()).filter(_ -> !caller.isDisturbed());
     }
 
     void requireEffect(boolean holds) {
-        check(holds || owner.isDisturbed(), "a change of a topic reaches all its partitions", owner::state);
+        check(holds || caller.isDisturbed(), "a change of a topic reaches all its partitions", caller::state);
     }
 }

@@ -13,7 +13,7 @@ import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
-import io.walnut.simulation.workload.SoleOwner;
+import io.walnut.simulation.workload.SerialCaller;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
@@ -44,7 +44,7 @@ public final class TopicChanges implements Activity {
     private final Model model;
     private final ModelTopic topic;
     private final SimulatedClient client;
-    private final SoleOwner owner;
+    private final SerialCaller caller;
     private final PredictedCalls calls;
     private final WebHookChanges webHooks;
     private final GroupChanges groups;
@@ -54,8 +54,8 @@ public final class TopicChanges implements Activity {
         this.model = scene.model;
         this.topic = new ModelTopic(scene.group, NAME);
         this.client = new SimulatedClient(scene, "The owner of " + NAME);
-        this.owner = new SoleOwner(scene, client, log -> log.startsWith(NAME) || log.equals(GroupChanges.ROSTER));
-        this.calls = new PredictedCalls(client, owner);
+        this.caller = new SerialCaller(scene, client, log -> log.startsWith(NAME) || log.equals(GroupChanges.ROSTER));
+        this.calls = new PredictedCalls(client, caller);
         this.webHooks = new WebHookChanges(model, topic, calls);
         this.groups = new GroupChanges(scene, topic, calls);
     }
@@ -114,7 +114,7 @@ public final class TopicChanges implements Activity {
     }
 
     private void deleteLargeTopic() throws Exception {
-        owner.awaitEarlierCalls();
+        caller.awaitEarlierCalls();
         if (topic.partitions().size() >= LARGE) {
             calls.expect(
                     null,
@@ -146,9 +146,9 @@ public final class TopicChanges implements Activity {
         if (calls.expect(refusal, "creates the topic with " + count + " partitions and " + settings, create)) {
             requireEffect(topic.partitions().size() == count
                     && topic.partitions().stream().allMatch(log -> has(log, settings)));
-            String state = owner.state();
+            String state = caller.state();
             calls.expect(null, "repeats that request", create);
-            requireEffect(state.equals(owner.state()));
+            requireEffect(state.equals(caller.state()));
         }
     }
 

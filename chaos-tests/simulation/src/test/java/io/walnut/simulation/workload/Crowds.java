@@ -146,7 +146,7 @@ public final class Crowds implements Activity {
         if (model.version() < StateVersion.KEY_CHECKS) {
             return; // a key would switch the state, and other activities need time on the older versions
         }
-        String log = open(PREFIX + random.nextInt(2)).name();
+        String log = crowd.describe(scene.anyLog(random)).name();
         for (int left = 1 + random.nextInt(5); left > 0; left--) {
             NewBatch batch = newBatch(log, null).withKeys(new NewBatch.Keys(scene.newValue(), null, KeyChecks.ABSENT));
             crowd.append(4, batch);
@@ -161,7 +161,7 @@ public final class Crowds implements Activity {
     }
 
     private boolean isInWindow(Sent sent) {
-        return sent.record.log.exists()
+        return sent.record.log.existsAs(sent.batch.log())
                 && scene.scheduler.millis() + model.clocks.slackSince(sent.record.appendedIndex)
                         < sent.record.appendedMs + sent.windowMs;
     }

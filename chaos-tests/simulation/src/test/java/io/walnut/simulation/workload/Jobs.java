@@ -324,7 +324,7 @@ public final class Jobs implements Activity {
         List<Delivery.Job> jobs = delivery == null ? List.of() : delivery.jobs();
         check(
                 !jobs.isEmpty()
-                        || SmallHeap.mayRefuse(scene)
+                        || SmallHeap.holdsBackJobs(scene)
                         || ready.stream().allMatch(record -> model.limits.holdsBackJobs(record.log, QUEUE))
                         || model.index() > beganIndex
                         || !scene.troubles.wasStableSince(beganNanos),

@@ -91,6 +91,7 @@ public final class Reading implements Activity {
         boolean stopsAtGaps = !acceptsGaps && key == null;
         List<ModelLog> before = model.named(log, freshness.entitled).toList();
         Reasons reasons = scan.reasons(scene, log)
+                .at(freshness.consistency)
                 .may(Code.LOG_NOT_FOUND, () -> !before.stream().allMatch(each -> each.existsAs(log)))
                 .may(Code.OFFSET_TRIMMED, log, found -> stopsAtGaps && hasGap(found, scan.nextOffset, found.end));
         reader.say("reads " + log + " from offset " + from + " at " + at.id + freshness.text

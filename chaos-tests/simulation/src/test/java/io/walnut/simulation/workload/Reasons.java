@@ -1,5 +1,6 @@
 package io.walnut.simulation.workload;
 
+import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
@@ -16,6 +17,9 @@ import java.util.function.Predicate;
 public final class Reasons {
     final List<Reason> all = new ArrayList<>();
     private final Model model;
+
+    /** Whether the node may answer from an old state. */
+    boolean allowsStale;
 
     /** @param compels whether the call must fail if the condition holds from its start to its end */
     record Reason(Code code, BooleanSupplier condition, boolean compels) {}
@@ -41,6 +45,11 @@ public final class Reasons {
 
     public Reasons must(Code code, String log, Predicate<ModelLog> condition) {
         return must(code, () -> model.find(log).filter(condition).isPresent());
+    }
+
+    public Reasons at(Consistency consistency) {
+        allowsStale = consistency != Consistency.LINEARIZABLE;
+        return this;
     }
 
     /** The call needs a log of this name. */

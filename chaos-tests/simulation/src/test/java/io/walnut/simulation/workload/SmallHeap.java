@@ -70,7 +70,19 @@ public final class SmallHeap implements Activity {
         }
     }
 
-    /** Returns whether the cluster may answer HEAP_FULL, or deliver no new jobs because of its heap. */
+    /**
+     * operations.md: "a queue gets new jobs only while it has fewer unfinished ones than the heap still has space for", and jobs "can take
+     * half of the limit". Bug: waiting-job-holds-up-new-ones.
+     */
+    static boolean holdsBackJobs(Scene scene) {
+        long jobs = scene.model.limits.jobsInHeap();
+        return mayRefuse(scene)
+                && (scene.heapWasShortIndex == scene.model.index()
+                        || scene.group.nodes.stream()
+                                .anyMatch(node -> (2 * jobs + 1) * JOB_BYTES > node.heapBytes / HEAP_PER_LIMIT / 2));
+    }
+
+    /** Returns whether the cluster may answer HEAP_FULL. {@link #add} judges that answer exactly. */
     public static boolean mayRefuse(Scene scene) {
         return scene.group.nodes.stream().anyMatch(node -> node.heapBytes < SimulatedNode.LARGE_HEAP_BYTES);
     }

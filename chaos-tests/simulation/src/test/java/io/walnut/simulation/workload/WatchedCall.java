@@ -36,7 +36,11 @@ final class WatchedCall implements AutoCloseable {
         this.caller = caller;
         this.startIndex = scene.model.index();
         this.startNanos = scene.scheduler.nanoTime();
-        this.lags = node.member().appliedIndex() < startIndex;
+        long applied = node.member().appliedIndex();
+        // reads.md: a local read sees "what the node has applied, which can be arbitrarily old". Other calls may miss only
+        // the entries that no node has applied, because nothing of those "was acknowledged before the call".
+        // Bug: record-limit-ignored.
+        this.lags = applied < startIndex && (reasons.allowsStale || applied == scene.group.appliedIndex);
         this.lacksTrims = node.member().appliedIndex() < scene.lossesEndedIndex;
         this.leads = scene.group.leader().filter(node.node()::equals).isPresent();
         this.compelling = new ArrayList<>(
@@ -58,7 +62,6 @@ final class WatchedCall implements AutoCloseable {
 
     void succeeded() {
         look();
-        // reads.md: "what the node has applied [...] can be arbitrarily old". Bug: record-limit-ignored.
         check(
                 compelling.isEmpty() || lags,
                 "what must be refused is refused",

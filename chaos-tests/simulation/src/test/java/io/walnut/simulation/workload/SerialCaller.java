@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.function.Predicate;
 
 /** Makes a client's calls one at a time, and tells their effects on some logs from those of other clients. */
-public final class SoleOwner {
+public final class SerialCaller {
     private final Scene scene;
     private final SimulatedClient client;
     private final Predicate<String> owns;
@@ -27,7 +27,7 @@ public final class SoleOwner {
     private String lastState;
 
     /** @param owns accepts the names of the logs that the client changes */
-    public SoleOwner(Scene scene, SimulatedClient client, Predicate<String> owns) {
+    public SerialCaller(Scene scene, SimulatedClient client, Predicate<String> owns) {
         this.scene = scene;
         this.client = client;
         this.owns = owns;
