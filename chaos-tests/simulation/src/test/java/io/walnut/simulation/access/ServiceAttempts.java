@@ -40,6 +40,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
@@ -301,8 +302,11 @@ record ServiceAttempts(Scene scene) {
         String name = deleted.name();
         ModelLog first = deleted.logs().getFirst();
         long index = first.deletedIndex;
-        Function<Rights, Verdict> deletes =
-                rights -> first.purgeWasDue ? Verdict.EITHER : rights.onDeleted(Effect.DELETE, deleted.logs(), index);
+        // If another call has done the work, this one has no effect, and needs no permission for it. Bug: undelete-needs-no-read.
+        int alone = scene.hasRivalRecovery("user") ? 0 : first.recoveries + 1;
+        BooleanSupplier overtaken = () -> first.purgeWasDue || first.recoveries > alone;
+        Function<Rights, Verdict> deletes = rights ->
+                overtaken.getAsBoolean() ? Verdict.EITHER : rights.onDeleted(Effect.DELETE, deleted.logs(), index);
         if (random.nextInt(3) == 0) {
             return change(
                     "purges " + name,
@@ -320,7 +324,7 @@ record ServiceAttempts(Scene scene) {
                                 && (log.sealed || !log.cursors.isEmpty() || log.alteredIndex > log.createdIndex)));
         return change(
                 "brings back " + name + " as " + as,
-                rights -> deletes.apply(rights)
+                rights -> overtaken.getAsBoolean() ? Verdict.EITHER : deletes.apply(rights)
                         .and(rights.onDeleted(Effect.READ, deleted.logs(), index))
                         .and(
                                 taken

@@ -55,6 +55,9 @@ public final class ModelLog {
     /** Whether its deletion has become final at a time when the leader could have decided that by itself. */
     public boolean purgeWasDue;
 
+    /** How many calls have tried to undelete or purge it. */
+    public int recoveries;
+
     /** When it was created or last brought back. */
     public long namedIndex;
 

@@ -522,12 +522,12 @@ public final class GrowingMap implements Activity {
         return copies(found.record()).stream().noneMatch(record -> record.log.exists());
     }
 
-    /** Returns whether a record of a key, other than the given ones, has been appended or removed after an index. */
+    /** Returns whether a record of a key, other than the given ones, has been appended, been hidden or been removed after an index. */
     private boolean changedSince(long index, String key, List<WrittenRecord> own) {
         return topic.partitions().stream()
                 .flatMap(log -> log.records.values().stream())
                 .filter(record -> key.equals(record.payload.key()) && !own.contains(record.payload))
-                .anyMatch(record -> record.appendedIndex > index || (!record.isLive() && record.removedIndex > index));
+                .anyMatch(record -> record.isLive() ? record.visibleIndex > index : record.removedIndex > index);
     }
 
     private void appendAtEnd(RandomGenerator random, TopicWriter writer, String key) throws InterruptedException {

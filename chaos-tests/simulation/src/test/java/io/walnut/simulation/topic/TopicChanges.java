@@ -98,11 +98,11 @@ public final class TopicChanges implements Activity {
 
     /** A node caches the size of a large topic. */
     private void useLargeTopic() throws Exception {
-        calls.expect(
+        boolean created = calls.expect(
                 null,
                 "creates a large topic",
                 (service, call) -> service.topics().create(call, NAME, LARGE, Map.of(), 0));
-        for (int size = LARGE + 1; size <= LARGE + 2; size++) {
+        for (int size = LARGE + 1; created && size <= LARGE + 2 && topic.partitions().size() == size - 1; size++) {
             int count = size;
             if (calls.expect(
                     null, "grows it", (service, call) -> service.topics().grow(call, TOPIC, count))) {
@@ -119,7 +119,7 @@ public final class TopicChanges implements Activity {
             calls.expect(
                     null,
                     "deletes the large topic",
-                    (service, call) -> service.topics().delete(call, TOPIC));
+                    (service, call) -> service.topics().deletePartitions(call, NAME, Command.ANY_LOG));
         }
     }
 

@@ -193,6 +193,7 @@ public final class Scene {
             String client)
             throws ServiceException {
         recovering.add(client);
+        first.recoveries++;
         try {
             if (as == null) {
                 model.deletions.purgedByHand.add(first);
@@ -206,7 +207,7 @@ public final class Scene {
     }
 
     /** The leader lets only one call at a time undelete or purge a log. */
-    boolean hasRivalRecovery(String client) {
+    public boolean hasRivalRecovery(String client) {
         return recovering.size() > (recovering.contains(client) ? 1 : 0);
     }
 
