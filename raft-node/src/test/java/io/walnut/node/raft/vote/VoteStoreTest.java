@@ -104,6 +104,14 @@ class VoteStoreTest {
     }
 
     @Test
+    void aVoteInATermThatIsAlreadyStoredIsFoundAgain() throws IOException {
+        VoteStore store = open(true);
+        store.persist(metadata(new Vote(NOW.term(), "")));
+        store.persist(metadata(NOW));
+        assertThat(open(false).load()).isEqualTo(metadata(NOW));
+    }
+
+    @Test
     void aPowerCutThatTakesRatisFileBackDoesNotTakeTheVoteBack() throws IOException {
         VoteStore store = open(true);
         store.persist(metadata(OLD));
