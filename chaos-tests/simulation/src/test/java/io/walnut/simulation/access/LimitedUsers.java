@@ -159,7 +159,7 @@ public final class LimitedUsers implements Activity {
         }
     }
 
-    /** Lets a user bring back or purge a log or a topic, with rules that lack at most one permission. */
+    /** Lets a user bring back or purge a log or a topic, with rules that lack one permission after the other. */
     private void recover(RandomGenerator random) throws Exception {
         String name = Scene.pick(random, List.of(ServiceAttempts.TOPIC, ServiceAttempts.LOG));
         caller.awaitEarlierCalls();
@@ -171,20 +171,26 @@ public final class LimitedUsers implements Activity {
         List<ModelDeletions.Deleted> all = model.deletions.all().stream()
                 .filter(deleted -> deleted.name().equals(name))
                 .toList();
-        if (!all.isEmpty()) {
-            String as = random.nextBoolean() ? name : Administration.otherName(name);
-            String lacking = Scene.pick(random, List.of("", "", "read", "delete", "create", "append"));
-            String lacks = random.nextBoolean() ? name : as;
+        if (all.isEmpty()) {
+            return;
+        }
+        ModelDeletions.Deleted deleted = Scene.pick(random, all);
+        String as = random.nextBoolean() ? name : Administration.otherName(name);
+        String lacks = random.nextBoolean() ? name : as;
+        for (String lacking : List.of("read", "delete", "create", "append", "")) {
             List<Rights.FileRule> rules = Stream.of(name, as)
                     .distinct()
                     .map(each -> new Rights.FileRule(
                             "anyone",
-                            each + Scene.pick(random, List.of("", "", "", "/*", "/0")),
+                            each + (random.nextInt(4) > 0 ? "" : Scene.pick(random, List.of("/*", "/0"))),
                             Stream.of("read", "delete", "create", "append", "consume", "alter")
                                     .filter(verb -> !each.equals(lacks) || !verb.equals(lacking))
                                     .toList()))
                     .toList();
-            make(random, admin.write(rules), service.recovering(random, Scene.pick(random, all), as));
+            caller.awaitEarlierCalls();
+            if (model.deletions.all().contains(deleted)) {
+                make(random, admin.write(rules), service.recovering(random, deleted, as));
+            }
         }
     }
 

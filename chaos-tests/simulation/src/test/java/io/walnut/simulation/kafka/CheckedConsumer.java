@@ -200,7 +200,8 @@ final class CheckedConsumer {
                 List.of(
                         ListOffsetsRequest.EARLIEST_TIMESTAMP,
                         ListOffsetsRequest.LATEST_TIMESTAMP,
-                        scene.scheduler.millis() - Scene.anyDuration(random).toMillis()));
+                        scene.scheduler.millis() - Scene.anyDuration(random).toMillis(),
+                        model.find(name).map(log -> log.records.lastEntry()).map(last -> last.getValue().timeMs()).orElse(0L)));
         TopicPartition partition = BrokerConnections.partitionOf(name);
         var request = ListOffsetsRequest.Builder.forConsumer(true, IsolationLevel.READ_COMMITTED)
                 .setTargetTimes(List.of(new ListOffsetsRequestData.ListOffsetsTopic()

@@ -61,7 +61,10 @@ public final class KafkaClients implements Activity {
 
     @Override
     public List<LogAction> preparations() {
-        return List.of(streams.getFirst().client.on(streams.getFirst()::write));
+        return List.of(
+                streams.getFirst().client.on(streams.getFirst()::write),
+                idempotent.client.on((random, _) -> idempotent.produce(random, scene.anyLog(random))),
+                streams.getLast().client.on((random, _) -> streams.getLast().write(random, scene.anyLog(random))));
     }
 
     @Override

@@ -593,6 +593,10 @@ public final class ModelQueues {
                     "no job is lost",
                     () -> key + " " + info + ", expected " + unfinished);
             compare(log, key.name, info, model.nowMs);
+            for (JobRange range : model.replica.queues().unfinished(log.id, key.name)) {
+                Job job = queue.jobs.get(range.from());
+                check(!range.isLocked() || isDue(job, range.dueMs()), "a lock holds", () -> range + " for " + job);
+            }
             QueueInfo.Totals totals = info.totals();
             check(
                     totals.redeliveries() >= queue.totals.redeliveries() + queue.laterAttempts

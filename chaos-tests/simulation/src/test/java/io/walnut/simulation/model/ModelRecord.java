@@ -3,6 +3,8 @@ package io.walnut.simulation.model;
 import com.google.common.base.Ascii;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.record.BatchWriter;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Objects;
 
 /** The life of a record, in indexes of the Raft log. The model never forgets one. */
@@ -36,6 +38,9 @@ public final class ModelRecord {
 
     /** Whether an operator has accepted its loss. */
     public boolean lost;
+
+    /** The records of its entry that a history has shown after it, each with the index at that time. */
+    public final Map<ModelRecord, Long> shownBefore = new HashMap<>();
 
     long compactedMs;
 

@@ -63,6 +63,11 @@ public final class EventStore implements Activity {
                 .toList();
     }
 
+    @Override
+    public List<Event> observations() {
+        return List.of(operator.event(1, random -> read(random, operator, TOPIC, Scene.pick(random, KEYS))));
+    }
+
     private void use(RandomGenerator random, SimulatedClient user) throws Exception {
         if (model.version() < StateVersion.KEY_HISTORY) {
             return; // the setting would switch the state to its version, and other activities need time on the older
@@ -75,10 +80,11 @@ public final class EventStore implements Activity {
         }
         for (int left = random.nextInt(1, 6); left > 0 && !topic.partitions().isEmpty(); left--) {
             String key = Scene.pick(random, KEYS);
-            switch (random.nextInt(9)) {
+            switch (random.nextInt(10)) {
                 case 0, 1 -> append(user, events(random, TOPIC, key));
                 case 2 -> append(user, events(random, Scene.pick(random, topic.partitions()).name, key));
                 case 3, 4 -> decide(random, user, key);
+                case 8 -> appendToAll(random, user, key);
                 case 5 -> get(random, user, key);
                 case 6, 7 -> read(random, user, TOPIC, key);
                 default -> read(random, user, scene.anyName(random), key);
@@ -98,6 +104,15 @@ public final class EventStore implements Activity {
     private static void append(SimulatedClient user, NewBatch batch) throws InterruptedException {
         user.say("appends " + WrittenRecord.decode(batch.records()) + " to " + batch.log());
         var _ = Reply.call(user, 1, (node, call) -> node.service().router().append(call, batch));
+    }
+
+    /** One entry then has records of the key in several partitions. */
+    private void appendToAll(RandomGenerator random, SimulatedClient user, String key) throws InterruptedException {
+        List<NewBatch> batches = new ArrayList<>();
+        topic.partitions().forEach(log -> batches.add(random.nextInt(batches.size() + 1), events(random, log.name, key)));
+        user.say("appends to all partitions at once");
+        var _ = Reply.call(user, 1, (node, call) -> node.service().appends().appendAll(call, batches, List.of()));
+        read(random, user, TOPIC, key);
     }
 
     /** Appends an event on the condition that the history is still the one that was read. */
@@ -130,6 +145,10 @@ public final class EventStore implements Activity {
                 .withKeys(new NewBatch.Keys(null, UTF_8.encode(key), seen == null ? KeyChecks.ABSENT : seen.offset())
                         .withKeyLog(seen == null ? null : seen.log()));
         boolean unchanged = index == model.index();
+        if (random.nextBoolean() && !topic.partitions().isEmpty()) {
+            NewBatch rival = events(random, random.nextBoolean() ? TOPIC : Scene.pick(random, topic.partitions()).name, key);
+            operator.start(random, _ -> append(operator, rival));
+        }
         user.say("appends " + event + " after " + seen);
         Reply<?> reply =
                 Reply.call(user, 1, (node, call) -> node.service().router().append(call, batch));

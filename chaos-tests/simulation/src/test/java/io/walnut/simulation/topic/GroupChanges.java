@@ -193,7 +193,7 @@ final class GroupChanges {
                 null,
                 (service, call) -> new Seen(
                         service.groups().describe(call, GROUP), service.groups().activity(call, Set.of(GROUP))));
-        Reply<Boolean> change = calls.owner().call((node, call) -> {
+        Reply<Boolean> change = calls.caller().call((node, call) -> {
             if (deletes) {
                 node.service().groups().delete(call, GROUP);
             } else {

@@ -52,9 +52,12 @@ final class HistoryCheck {
                     "a reader gets only visible records",
                     each::toString);
             check(
-                    got.stream().noneMatch(earlier -> earlier.equals(record) || isBefore(record, earlier)),
+                    got.stream().noneMatch(earlier -> earlier.equals(record) || isBefore(record, earlier) || wasShownBefore(record, earlier)),
                     RULE,
                     () -> record + " follows " + got);
+            got.stream()
+                    .filter(earlier -> earlier.appendedIndex == record.appendedIndex)
+                    .forEach(earlier -> earlier.shownBefore.put(record, beganIndex));
             got.add(record);
         }
         for (ModelRecord record : all) {
@@ -63,13 +66,18 @@ final class HistoryCheck {
             check(
                     got.contains(record)
                             || !record.isLive()
-                            || !(due || (passed && !record.open))
+                            || !(due || passed)
                             || countsAsTrimmed(record, all)
                             || record.wentWithAPartition(model)
                             || !wanted.test(record, got.isEmpty() ? null : got.getFirst()),
                     RULE,
                     () -> record + " is missing from " + got);
         }
+    }
+
+    /** A history keeps the order that it has once shown, for as long as the keys stay indexed. */
+    private static boolean wasShownBefore(ModelRecord one, ModelRecord other) {
+        return one.shownBefore.getOrDefault(other, -1L) > Math.max(one.log.withoutKeysIndex, other.log.withoutKeysIndex);
     }
 
     /** Within one entry, only the records of one partition have an order that the model knows. */

@@ -72,7 +72,7 @@ record WebHookChanges(Model model, ModelTopic topic, PredictedCalls calls) {
                 (service, call) -> service.topics().alter(call, TopicName.of(topic.name()), Map.of(), change);
         calls.client().say("sets " + example.field + " to '" + example.given + "'");
         if (example.version > model.version()) {
-            Reply<Boolean> reply = calls.owner().call((node, call) -> {
+            Reply<Boolean> reply = calls.caller().call((node, call) -> {
                 alter.make(node.service(), call);
                 return true;
             });

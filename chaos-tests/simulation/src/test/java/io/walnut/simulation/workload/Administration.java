@@ -59,6 +59,7 @@ public final class Administration implements Activity {
                 admin.event(2, this::undelete),
                 admin.event(1, random -> rename(random, scene.anyLog(random))),
                 admin.event(1, this::changeTopic),
+                admin.event(1, this::changeEachPartition),
                 admin.event(2, this::moveCursor),
                 admin.event(1, random -> importRecords(random, scene.anyLog(random))),
                 admin.event(1, this::changeAccess),
@@ -82,6 +83,7 @@ public final class Administration implements Activity {
                 admin.on(this::rename),
                 admin.on(this::importRecords),
                 admin.on((random, _) -> changeTopic(random)),
+                admin.on((random, _) -> changeEachPartition(random)),
                 admin.on((random, _) -> upgrade(random)));
     }
 
@@ -336,11 +338,14 @@ public final class Administration implements Activity {
     }
 
     private void sealOrFence(RandomGenerator random, String name) throws Exception {
-        LogInfo log = admin.describe(name);
-        long epoch = random.nextLong(3);
+        sealOrFence(admin.describe(name), random.nextLong(3));
+    }
+
+    /** Seals if the epoch is 0. */
+    private void sealOrFence(LogInfo log, long epoch) throws Exception {
         admin.say(epoch == 0 ? "seals " + log.name() : "fences " + log.name() + " with epoch " + epoch);
         LogInfo after = admin.call(
-                scene.reasons().log(log).may(Code.OVERLOADED, name, found -> found.stableOffset() < found.end),
+                scene.reasons().log(log).may(Code.OVERLOADED, log.name(), found -> found.stableOffset() < found.end),
                 (node, call) -> epoch == 0
                         ? node.service().logs().seal(call, log.name(), log.id())
                         : node.service().logs().fence(call, log.name(), log.id(), epoch));
@@ -370,6 +375,25 @@ public final class Administration implements Activity {
             }
             return null;
         });
+    }
+
+    /** Gives all partitions the same value one by one, and then creates the next one. */
+    private void changeEachPartition(RandomGenerator random) throws Exception {
+        List<String> names = scene.model.logsOf(Scene.TOPIC).stream().map(log -> log.name).toList();
+        Map<Setting, Long> changes = settings(random, scene.model.version(), random.nextInt(2));
+        long epoch = random.nextLong(1, 3);
+        for (String name : names) {
+            if (changes.isEmpty()) {
+                sealOrFence(admin.describe(name), epoch);
+            } else {
+                alter(admin.describe(name), changes);
+            }
+        }
+        String next = Scene.TOPIC + "/" + Math.min(names.size(), Scene.MAX_PARTITIONS - 1);
+        admin.say("creates " + next);
+        admin.call(
+                scene.reasons().may(Code.REFUSED, () -> !scene.model.logsOf(Scene.TOPIC).stream().map(log -> log.name).toList().equals(names) || names.contains(Scene.TOPIC)),
+                (node, call) -> node.service().logs().create(call, next, Map.of(), true));
     }
 
     /** Submits the command itself, because the simulated callers have no TLS, and could not add an ACL. */

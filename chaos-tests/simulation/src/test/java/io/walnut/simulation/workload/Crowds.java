@@ -67,6 +67,16 @@ public final class Crowds implements Activity {
                 new Event(3, this::takeSnapshot));
     }
 
+    /** By now the logs have forgotten all these producers. */
+    @Override
+    public void afterQuietWeek(RandomGenerator random) {
+        crowd.start(random, _ -> {
+            for (Sent first : stamped) {
+                var _ = Reply.call(crowd, 1, (node, call) -> node.service().appends().append(call, first.batch).get());
+            }
+        });
+    }
+
     /** Always at the same node, because layers only pile up over a long series of snapshots. */
     private void takeSnapshot(RandomGenerator random) throws IOException {
         SimulatedNode node = scene.group.nodes.getFirst();
@@ -125,7 +135,7 @@ public final class Crowds implements Activity {
         for (int left = count; left > 0; left--) {
             long beganAt = model.log(log.id()).end;
             NewBatch batch = newBatch(
-                    log.name(), new NewBatch.Stamp(random.nextLong(1, Long.MAX_VALUE), 0, 0, OptionalLong.of(beganAt)));
+                    log.name(), new NewBatch.Stamp(random.nextLong(1, Long.MAX_VALUE), random.nextInt(3), 0, OptionalLong.of(beganAt)));
             crowd.appendOnce(2, batch);
             if (sent(batch).record.log.id == log.id()) {
                 stamped.add(sent(batch));

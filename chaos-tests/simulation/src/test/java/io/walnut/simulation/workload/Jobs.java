@@ -295,7 +295,7 @@ public final class Jobs implements Activity {
         var demand = new JobOperations.Demand(
                 1 + random.nextInt(5),
                 random.nextInt(4) == 0 ? 1 : JobOperations.MAX_BYTES,
-                Settlement.DEFAULT_DURATION,
+                random.nextInt(3) == 0 ? 90_000 : Settlement.DEFAULT_DURATION,
                 random.nextLong());
         Duration wait = Duration.ofMillis(random.nextInt(3) == 0 ? random.nextLong(3000) : 0);
         for (Delivery.Job job : take(consumer, name, demand, wait)) {
