@@ -182,14 +182,18 @@ public final class ModelTopics {
     }
 
     /**
-     * Like {@link #created}, but the log keeps its own settings. A partition 0 keeps its topic, unless other partitions were created
-     * meanwhile.
+     * Like {@link #created}, but the log keeps its own settings. If other logs follow a partition 0, they are numbered logs. They get its
+     * topic's cursors and queues if it has kept its name.
      */
     void undeleted(ModelLog log) {
         List<ModelLog> all = partitionsWith(log);
         int number = all.indexOf(log);
         if (number == 0 && all.size() > 1) {
-            topics.remove(log);
+            Topic old = topics.remove(log);
+            if (old != null && model.version() >= StateVersion.KEPT_TOPIC_CURSORS && !log.renames().contains(model.index())) {
+                entry(log).cursors.addAll(old.cursors);
+                entry(log).queues.putAll(old.queues);
+            }
         }
         for (ModelLog joined : number < 0 ? all : all.subList(number, all.size())) {
             raise(joined, entry(all.getFirst()).epoch);

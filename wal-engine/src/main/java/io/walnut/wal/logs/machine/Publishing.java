@@ -11,6 +11,7 @@ import io.walnut.wal.logs.state.LogState;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 
 /** Gives a name to logs that have records already: those that were deleted, and those of a restore. Used by the applying thread. */
@@ -79,7 +80,7 @@ record Publishing(LogStateMachine state) {
             topic = replaced.getFirst().topic();
         } else if (partitions == 0
                 && (LogName.partitionNumber(name) != 0 || state.log(LogName.parent(name) + "/1") != null)) {
-            topic = TopicState.SINGLE;
+            topic = Objects.requireNonNullElse(state.topicCommands.keptAtReturn(first, formerName, name), TopicState.SINGLE);
         }
         for (LogState log : replaced) {
             state.byId.beforeChange(log);

@@ -124,39 +124,58 @@ final class TopicCommands {
     }
 
     /**
-     * Returns why a log cannot get this name, if it or a log that would join the topic with it has no room for the topic's cursors.
+     * Returns why a log cannot get this name, if it or the logs that would join the topic with it cannot get the topic's cursors and queues.
      *
      * @param existing the log if it has cursors already, or null for a new one
      */
     Optional<Result> refuseJoin(String name, @Nullable LogState existing) {
         LogState replaced = state.log(name);
         LogState first = replaced != null ? topics.firstOf(replaced) : firstBefore(name);
-        if (first == null || state.version() < StateVersion.KEPT_TOPIC_CURSORS) {
+        TopicState topic = first != null ? first.topic() : existing == null ? null : keptAtReturn(existing, existing.name(), name);
+        if (topic == null || state.version() < StateVersion.KEPT_TOPIC_CURSORS) {
             return Optional.empty();
         }
-        String topic = LogName.parent(name);
-        Set<String> names = new HashSet<>(first.topic().cursors());
-        names.addAll(first.topic().queues().keySet());
-        Stream<LogState> following = IntStream.range(LogName.partitionNumber(name) + 1, LogSeries.MAX_LOGS)
-                .mapToObj(number -> state.log(topic + "/" + number))
-                .takeWhile(log -> log != null && replaced == null);
-        return Stream.concat(Stream.ofNullable(existing), following)
-                .filter(log -> !hasRoom(log, names))
-                .findFirst()
-                .flatMap(log -> refusal("log '" + log.name() + "' would join the topic '" + topic
-                        + "', but has too many cursors to get those of the topic; remove some from either, or choose another name"));
+        int number = LogName.partitionNumber(name);
+        List<LogState> following = IntStream.range(number + 1, LogSeries.MAX_LOGS)
+                .mapToObj(next -> state.log(LogName.parent(name) + "/" + next))
+                .takeWhile(log -> log != null && replaced == null)
+                .toList();
+        return refuseGrowth(LogName.parent(name), topic, following.isEmpty() ? 0 : number + 1 + following.size())
+                .or(() -> Stream.concat(Stream.ofNullable(existing), following.stream())
+                        .flatMap(log -> refuseCursors(LogName.parent(name), topic, log).stream())
+                        .findFirst());
     }
 
-    private static boolean hasRoom(LogState log, Set<String> cursors) {
-        Set<String> all = new HashSet<>(cursors);
-        all.addAll(log.cursors().keySet());
-        return all.size() <= Threshold.CURSORS.or(Cursors.MAX);
+    /** Returns the cursors and queues that a log {@code NAME/0} gives the numbered logs behind it, if it returns under its own name. */
+    @Nullable
+    TopicState keptAtReturn(LogState log, String formerName, String name) {
+        TopicState old = log.topic();
+        return state.version() >= StateVersion.KEPT_TOPIC_CURSORS
+                        && formerName.equals(name)
+                        && LogName.partitionNumber(name) == 0
+                ? new TopicState(false, List.of(1), Map.of(), 0, old.cursors(), old.queues())
+                : null;
+    }
+
+    private static Optional<Result> refuseCursors(String name, TopicState topic, LogState log) {
+        Set<String> all = new HashSet<>(log.cursors().keySet());
+        all.addAll(topic.cursors());
+        all.addAll(topic.queues().keySet());
+        int limit = Threshold.CURSORS.or(Cursors.MAX);
+        return all.size() <= limit
+                ? Optional.empty()
+                : refusal("log '" + log.name() + "' would have " + all.size() + " cursors with those of the topic '" + name
+                        + "', but can have at most " + limit
+                        + "; remove cursors first. A deleted or restored log can also get another name");
     }
 
     Optional<Result> refuseGrowth(LogState first, int partitions) {
-        return first.topic()
-                .queueAgainst(partitions)
-                .flatMap(queue -> refusal("topic '" + LogName.parent(first.name()) + "' would have " + partitions
+        return refuseGrowth(LogName.parent(first.name()), first.topic(), partitions);
+    }
+
+    private static Optional<Result> refuseGrowth(String name, TopicState topic, int partitions) {
+        return topic.queueAgainst(partitions)
+                .flatMap(queue -> refusal("topic '" + name + "' would have " + partitions
                         + " partitions, but its queue '" + queue + "' can have at most "
                         + TopicState.MAX_QUEUE_PARTITIONS
                         + "; add fewer, or remove the queue"));

@@ -190,6 +190,17 @@ class TopicStateTest {
     }
 
     @Test
+    void numberedLogsCannotPassTheLimitOfQueuesByFillingAGap() {
+        accept(new Command.Create(1, "t/0"));
+        for (int number = 2; number <= TopicState.MAX_QUEUE_PARTITIONS; number++) {
+            accept(new Command.Create(1, "t/" + number));
+        }
+        accept(new Command.ConfigureTopicQueue(1, series("t"), "q", LETTERS, List.of()));
+
+        assertThat(logs.refusal(new Command.Create(2, "t/1"))).isEqualTo(Reason.TOPIC_CONFLICT);
+    }
+
+    @Test
     void theSwitchStoresWhatWasShownBeforehand() throws IOException {
         logs = new IndexWithFiles(12, StateVersion.STORED_TOPICS - 1);
         create("grown", 2, "walnut.request=1\n");
