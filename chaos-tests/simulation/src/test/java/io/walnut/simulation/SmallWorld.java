@@ -31,6 +31,8 @@ record SmallWorld(World world, Scheduler scheduler, ScopedValue.Carrier threshol
                 lowered.put(threshold, value);
             }
         }
+        // Backups and restores would otherwise use threads that the scheduler does not control.
+        lowered.put(Threshold.FILES_AT_ONCE, 1);
         // The heap must hold enough keys to trigger their move to the internal log.
         if (lowered.containsKey(Threshold.HEAP_KEYS)) {
             lowered.putIfAbsent(Threshold.KEY_FILE_RECORDS, 3);
@@ -69,6 +71,7 @@ record SmallWorld(World world, Scheduler scheduler, ScopedValue.Carrier threshol
             case HEAP_KEYS, LOCKED_JOBS, WAITING_JOBS -> List.of(3, 6);
             case COMPACTION_KEY_BYTES -> List.of(1, 400);
             case SORTED_RECORDS -> List.of(0);
+            case FILES_AT_ONCE -> List.of(1);
             case PRODUCERS -> List.of(3, 6);
             // Only the clients of {@code Crowds} reach these thresholds.
             case NAMED_PRODUCERS, CURSORS -> List.of(12);

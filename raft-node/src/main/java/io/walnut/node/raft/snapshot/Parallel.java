@@ -1,6 +1,8 @@
 package io.walnut.node.raft.snapshot;
 
+import io.walnut.wal.logs.check.Threshold;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
@@ -22,10 +24,17 @@ public final class Parallel {
 
     /** Returns the results in the order of the items. The first failure stops the other tasks; none runs after the return. */
     public static <T, R> List<R> map(List<T> items, Task<T, R> task) throws IOException, InterruptedException {
-        return map(items, THREADS, task);
+        return map(items, Threshold.FILES_AT_ONCE.or(THREADS), task);
     }
 
     static <T, R> List<R> map(List<T> items, int atOnce, Task<T, R> task) throws IOException, InterruptedException {
+        if (atOnce == 1) {
+            List<R> results = new ArrayList<>();
+            for (T item : items) {
+                results.add(task.run(item));
+            }
+            return results;
+        }
         ExecutorService threads = Executors.newFixedThreadPool(
                 atOnce, Thread.ofPlatform().daemon().name("snapshot-copy").factory());
         try {

@@ -34,6 +34,7 @@ public enum Threshold {
     SORTED_RECORDS,
     SORT_BLOCK_ROWS,
     READ_BATCHES,
+    FILES_AT_ONCE,
 
     // These decide the results of commands.
     PRODUCERS,
