@@ -3,6 +3,7 @@ package io.walnut.node.service;
 import static io.walnut.node.service.ServedMember.CALL;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.service.append.NewBatch;
@@ -80,6 +81,20 @@ class JobOperationsTest {
         group.member.release();
         takes.forEach(CompletableFuture::join);
         assertThat(info("jobs").locked()).isBetween(1000L, (5L << 20) / JobQueue.MAX_JOB_BYTES);
+    }
+
+    @Test
+    void aLeaderThatMayBeDeposedDoesNotCallAReceiptOfAnUnknownLogLost() throws Exception {
+        createQueue("jobs", 1, 5);
+        createQueue("newer", 1, 5);
+        List<Delivery.Job> jobs = take("newer", 1, HOUR_MS);
+        assertThatThrownBy(() -> settle("jobs", jobs, Outcome.ACK, -1))
+                .hasFieldOrPropertyWithValue("code", ServiceException.Code.LOCK_LOST);
+
+        group.member.failBarriers("no majority");
+
+        assertThatThrownBy(() -> settle("jobs", jobs, Outcome.ACK, -1))
+                .hasFieldOrPropertyWithValue("code", ServiceException.Code.UNAVAILABLE);
     }
 
     @Test

@@ -409,6 +409,9 @@ public final class JobOperations {
                 ? log.id() == series.firstLogId()
                 : LogName.partitionNumber(log.name()) >= 0
                         && LogName.parent(log.name()).equals(series.name());
+        if (replica.find(receipt.logId()).filter(belongs).isEmpty()) {
+            lookup.catchUp(call, "does not know the log of the receipt"); // it may have been deposed
+        }
         LogInfo log = replica.find(receipt.logId())
                 .filter(belongs)
                 .orElseThrow(() -> ServiceException.of(
