@@ -1,7 +1,6 @@
 package io.walnut.simulation;
 
 import com.google.common.base.Splitter;
-import com.google.common.collect.Iterables;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.node.simulation.Simulation;
@@ -77,7 +76,7 @@ public final class ProductWorld implements World {
     private static final int SEEDS_PER_ACTIVITY = 6;
 
     /** The names of activities that every seed gets. */
-    private static final List<String> WANTED = Splitter.on(',').splitToList(System.getProperty("walnut.activity", ""));
+    private static final List<String> WANTED = Splitter.on(',').omitEmptyStrings().splitToList(System.getProperty("walnut.activity", ""));
 
     private final Scheduler scheduler;
     private final Path directory;
@@ -197,6 +196,10 @@ public final class ProductWorld implements World {
                 // These come last, because their final checks let days pass, and weaken the rules about times.
                 new Archiving(scene, packs),
                 new ClockCorrection(scene));
+        List<String> names = activities.stream().map(ProductWorld::nameOf).distinct().toList();
+        if (!names.containsAll(WANTED)) {
+            throw new IllegalArgumentException("walnut.activity is " + WANTED + ", expected some of " + names);
+        }
         List<Activity> always = List.of(mishaps, administration, writer, smallHeap);
         chosen = activities.stream()
                 .filter(activity -> weights.nextInt(SEEDS_PER_ACTIVITY) == 0
@@ -206,15 +209,16 @@ public final class ProductWorld implements World {
         scheduler.say("The activities are "
                 + chosen.stream().map(ProductWorld::nameOf).toList() + ".");
         actions.clear();
-        for (Activity activity :
-                Iterables.concat(chosen, List.of(new Combinations(scene, administration, activities)))) {
+        for (Activity activity : chosen) {
             // The activities that a seed has in addition are what it is about.
-            int factor = always.contains(activity) || activity instanceof Combinations ? 1 : 3;
+            int factor = always.contains(activity) ? 1 : 3;
             for (Activity.Event event : activity.events()) {
                 actions.addAll(Collections.nCopies(
                         factor * event.weight() * Scene.pick(weights, List.of(0, 1, 1, 3)), event.action()));
             }
         }
+        actions.addAll(Collections.nCopies(
+                Scene.pick(weights, List.of(2, 4, 4, 10)), new Combinations(scene, administration, activities)));
         actions.addAll(Collections.nCopies(actions.size() / 25 + 1, this::letTimePass));
         for (SimulatedNode node : group.nodes) {
             node.start();

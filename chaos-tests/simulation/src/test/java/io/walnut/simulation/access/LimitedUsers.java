@@ -14,6 +14,7 @@ import io.walnut.simulation.access.Rights.Verdict;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelDeletions;
+import io.walnut.simulation.model.Operation;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Administration;
 import io.walnut.simulation.workload.Reply;
@@ -221,6 +222,9 @@ public final class LimitedUsers implements Activity {
             return;
         }
         client.say("gets " + (reply.ok() ? "an answer" : reply.code()));
+        if (user.equals(AccessAdmin.WITH_TOKEN)) { // the one whose ACLs contradict each other
+            model.arose(Operation.CALL_OF_LIMITED_USER);
+        }
         boolean caughtUp = reply.ok() && attempt.kind() == Attempt.Kind.LINEARIZABLE_READ;
         judge(
                 attempt,

@@ -190,8 +190,8 @@ final class BatchSender {
                         || !scene.model.promises.copies(before).isEmpty(),
                 "no batch overtakes an earlier one",
                 () -> record + " precedes " + before);
-        // errors.md: once a log has forgotten them, Kafka's producers "continue their sequence instead" of being
-        // protected. Bug: kafka-retry-stored-again.
+        // exceptions.md: a Kafka producer can store a batch twice "after the log has forgotten it".
+        // Bug: kafka-retry-stored-again.
         for (ModelRecord copy : scene.model.promises.copies(record.payload)) {
             check(
                     !copy.log.equals(record.log)

@@ -2,6 +2,7 @@ package io.walnut.simulation.model;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import com.google.common.collect.Maps;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.StateVersion;
@@ -33,6 +34,9 @@ public final class ModelProducers {
 
     /** The last entry with which the log has forgotten each producer. */
     private final Map<Long, Long> forgotten = new HashMap<>();
+
+    /** The end of the log when it last forgot one. */
+    private long forgottenEnd;
 
     private static final class Producer {
         final List<Batch> batches = new ArrayList<>();
@@ -80,13 +84,13 @@ public final class ModelProducers {
     }
 
     void compare() {
-        List<Long> found = model.replica.producers().of(log.id).stream()
-                .map(info -> info.producer().producerId())
-                .toList();
+        Map<Long, Integer> found = new HashMap<>();
+        model.replica.producers().of(log.id).forEach(info -> found.put(info.producer().producerId(), info.producer().epoch()));
+        Map<Long, Integer> expected = Maps.transformValues(byId, producer -> producer.epoch);
         check(
-                found.size() == byId.size() && byId.keySet().containsAll(found),
+                found.equals(expected),
                 "a log remembers its recent producers",
-                () -> log.name + " has " + found + ", expected " + byId.keySet());
+                () -> log.name + " has the epochs " + found + ", expected " + expected);
     }
 
     /** Returns the offset of the batch that an item repeats. */
@@ -107,9 +111,11 @@ public final class ModelProducers {
         if (known == null) {
             boolean anySequence =
                     item.expectedOffset() == Command.ANY_SEQUENCE && model.version() >= StateVersion.ANY_SEQUENCE;
+            // log_service.proto, began_at: "If it has forgotten any that appended since this offset, it may refuse the first
+            // batch". Bug: evicted-producer-looks-new.
             return new Grounds()
                     .must(item.producerId() != 0 && item.sequence() != 0 && !anySequence, Reason.OUT_OF_SEQUENCE)
-                    .may(item.producerId() != 0 && !forgotten.isEmpty(), Reason.OUT_OF_SEQUENCE);
+                    .may(item.producerId() != 0 && item.beganAt() < forgottenEnd, Reason.OUT_OF_SEQUENCE);
         }
         return new Grounds()
                 .must(item.producerEpoch() < known.epoch, Reason.FENCED)
@@ -278,9 +284,14 @@ public final class ModelProducers {
     }
 
     private void evict(long id) {
-        byId.remove(id);
         evicted.add(id);
+        forget(id);
+    }
+
+    private void forget(long id) {
+        byId.remove(id);
         forgotten.put(id, model.index());
+        forgottenEnd = log.end;
     }
 
     private List<Long> unnamed() {
@@ -301,8 +312,7 @@ public final class ModelProducers {
                         !byId.get(id).named && isIdle.test(id),
                         "a log forgets only idle producers",
                         () -> log.name + " has forgotten producer " + id);
-                byId.remove(id);
-                forgotten.put(id, model.index());
+                forget(id);
             }
         }
     }

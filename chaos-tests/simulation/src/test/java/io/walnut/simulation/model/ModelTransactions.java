@@ -93,6 +93,10 @@ public final class ModelTransactions {
                 .map(record -> record.log.id);
     }
 
+    Stream<Long> logsOf(long producerId) {
+        return Stream.ofNullable(byProducer.get(producerId)).flatMap(id -> logsOf(id.name));
+    }
+
     int epochOf(long producerId) {
         return byProducer.get(producerId).producer.epoch();
     }

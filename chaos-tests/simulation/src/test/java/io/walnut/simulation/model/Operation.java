@@ -25,6 +25,7 @@ public enum Operation {
     SEAL,
     FENCE,
     GROWTH,
+    CREATION_OF_PARTITION,
     DELETION,
     RETENTION,
     COMPACTION,
@@ -36,6 +37,8 @@ public enum Operation {
     PURGE,
     COMMIT,
     ABORT,
+    TIMEOUT,
+    CALL_OF_LIMITED_USER,
     UPGRADE,
     REWIND,
     ELECTION,
@@ -66,6 +69,8 @@ public enum Operation {
             case Command.UseQueues use -> of(use.requests().getFirst(), model);
             case Command.ConfigureTopicQueue queue -> CHANGE_OF_QUEUE.of(model, queue.series());
             case Command.Alter alter -> CHANGE_OF_SETTINGS.byName(model, alter.name());
+            case Command.Create create -> CREATION_OF_PARTITION.byName(model, firstPartition(create.name()));
+            case Command.Configure change when change.create() -> CREATION_OF_PARTITION.byName(model, firstPartition(change.name()));
             case Command.Configure change -> CHANGE_OF_SETTINGS.byName(model, change.name());
             case Command.ConfigureSeries change -> CHANGE_OF_SETTINGS.of(model, change.series());
             case Command.DeclareTopic declare -> CHANGE_OF_SETTINGS.of(model, declare.series());
@@ -91,16 +96,16 @@ public enum Operation {
             case Command.EndTransaction end ->
                 (end.commit() ? COMMIT : ABORT).byId(model, model.transactions.logsOf(end.id()));
             case Command.InitTransactions init -> ABORT.byId(model, model.transactions.logsOf(init.id()));
+            case Command.ExpireTransactions expire ->
+                TIMEOUT.byId(model, expire.producerIds().stream().flatMap(model.transactions::logsOf));
             case Command.Upgrade _ -> Map.of(UPGRADE, model.keptLogs());
             case Command.Rewind _ -> Map.of(REWIND, model.keptLogs());
             // RestoredCopy gives these to a cluster of its own, and counts them as RESTORE_LOG.
             case Command.Import _, Command.ImportState _, Command.ImportKeys _, Command.FinishRestore _ -> Map.of();
             // These have no log that they surely change.
-            case Command.Create _,
-                    Command.CreateSeries _,
+            case Command.CreateSeries _,
                     Command.JoinTransaction _,
                     Command.PinTransaction _,
-                    Command.ExpireTransactions _,
                     Command.ChangeAccess _,
                     Command.SweepPacks _,
                     Command.AdoptPacks _,
@@ -119,6 +124,10 @@ public enum Operation {
             case QueueRequest.Reset reset -> CHANGE_OF_QUEUE.byId(model, Stream.of(reset.logId()));
             case QueueRequest.RenewLocks renew -> ELECTION.byId(model, Stream.of(renew.logId()));
         };
+    }
+
+    private static String firstPartition(String name) {
+        return name.replaceFirst("/\\d+$", "/0");
     }
 
     private Map<Operation, List<ModelLog>> of(Model model, LogSeries series) {

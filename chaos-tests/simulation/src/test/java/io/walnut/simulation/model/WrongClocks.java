@@ -97,6 +97,11 @@ public final class WrongClocks {
         return faults.stream().anyMatch(Fault::lasts);
     }
 
+    /** clocks.md: "Wrong clocks on a minority of the voters therefore do no harm". */
+    public boolean isAnyHarmful() {
+        return faults.stream().anyMatch(fault -> fault.lasts() && fault.harmful);
+    }
+
     /** Takes over the faults of a cluster whose first entries this one has. */
     void inherit(WrongClocks past, long entries, long nowMs) {
         for (Fault old : past.faults) {

@@ -19,8 +19,10 @@ import io.walnut.node.task.Environment;
 import io.walnut.protocol.admin.v1.ImportKeysRequest;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.model.Operation;
 import io.walnut.simulation.model.StateFields;
 import io.walnut.simulation.model.StateRules;
+import io.walnut.simulation.model.Trait;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
 import io.walnut.wal.logs.KnownTopic;
@@ -54,7 +56,7 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
     }
 
     /** Restores the whole topic of a partition, unless it has lost records. */
-    void restoreAndCompare(ModelLog log, BackupLocation.Copy copy) throws IOException {
+    void restoreAndCompare(ModelLog log, BackupLocation.Copy copy, Set<Trait> traits) throws IOException {
         LogStateMachine model = expected.expected;
         var _ = model.apply(
                 Math.max(index + 1, model.nextLsn()), new Command.Upgrade(StateVersion.WHOLE_RESTORES).encode());
@@ -97,6 +99,7 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
                     state,
                     model.logs().describe(whole ? name + "/0" : name).orElseThrow());
             StateRules.checkInvariants("the cluster of a restore", state);
+            scene.model.situations.arose(Operation.RESTORE_LOG, traits);
         } catch (ConfigException e) {
             throw new IllegalStateException(e);
         } catch (IOException e) {

@@ -9,6 +9,7 @@ import io.walnut.node.raft.RaftOptions;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.Operation;
+import io.walnut.simulation.model.Trait;
 import io.walnut.simulation.operator.BackupSet.Made;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.logs.StateVersion;
@@ -226,11 +227,9 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
             var expected = new RestoredState(scene, index);
             expected.compareLog(rule, log, state);
             if (records.unreadable().isEmpty() && scene.model.version() >= StateVersion.WHOLE_RESTORES) {
-                new RestoredCopy(scene, expected, index, losses).restoreAndCompare(log, copy);
+                Set<Trait> traits = backups.traits.getOrDefault(found, Map.of()).getOrDefault(log, Set.of());
+                new RestoredCopy(scene, expected, index, losses).restoreAndCompare(log, copy, traits);
             }
-            scene.model.situations.arose(
-                    Operation.RESTORE_LOG,
-                    backups.traits.getOrDefault(found, Map.of()).getOrDefault(log, Set.of()));
         });
     }
 

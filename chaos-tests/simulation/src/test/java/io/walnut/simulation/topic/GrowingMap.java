@@ -517,7 +517,7 @@ public final class GrowingMap implements Activity {
                 () -> reply + " for " + expected + " at " + last);
     }
 
-    /** KNOWN FAULT: a condition cannot tell a log from a deleted one of the same name, and can overwrite a value that it has not seen. */
+    /** KNOWN FAULT: a condition cannot tell a log from a deleted one of the same name, and can overwrite a value that it has not seen. Bug: condition-holds-for-any-value. */
     private boolean isOfDeletedLog(KeyMap.Found found) {
         return copies(found.record()).stream().noneMatch(record -> record.log.exists());
     }

@@ -464,7 +464,10 @@ public final class Administration implements Activity {
             heal();
             if (random.nextBoolean()) {
                 admin.say("finalizes the upgrade");
-                admin.call((node, _) -> node.logs().leader().finalizer().finalizeNow());
+                // The leader may not have heard yet that a member is upgraded.
+                admin.call(
+                        scene.reasons().may(Code.REFUSED, () -> scene.model.version() < StateVersion.latest()),
+                        (node, _) -> node.logs().leader().finalizer().finalizeNow());
             }
         }
     }

@@ -6,16 +6,12 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /** Gives a topic one of everything, and then applies a few operations to it, sometimes while it is deleted. */
-public record Combinations(Scene scene, Administration administration, List<Activity> others) implements Activity {
+public record Combinations(Scene scene, Administration administration, List<Activity> others) implements Activity.Action {
     /** Short, because the state must not expire before the operations. */
     private static final Duration PATIENCE = Duration.ofMillis(400);
 
     @Override
-    public List<Event> events() {
-        return List.of(new Event(4, this::combine));
-    }
-
-    private void combine(RandomGenerator random) throws Exception {
+    public void run(RandomGenerator random) throws Exception {
         String log = scene.anyLog(random);
         // Most of this would switch the state to its version, and other activities need time on the older ones.
         if (scene.model.version() < StateVersion.SOFT_DELETES) {
@@ -23,7 +19,7 @@ public record Combinations(Scene scene, Administration administration, List<Acti
         }
         run(administration.creation(), random, log);
         for (Activity activity : others) {
-            for (LogAction preparation : activity.preparations()) {
+            for (Activity.LogAction preparation : activity.preparations()) {
                 if (random.nextInt(4) > 0) {
                     run(preparation, random, log);
                 }
@@ -63,7 +59,7 @@ public record Combinations(Scene scene, Administration administration, List<Acti
         }
     }
 
-    private void run(LogAction action, RandomGenerator random, String log) throws Exception {
+    private void run(Activity.LogAction action, RandomGenerator random, String log) throws Exception {
         if (!scene.group.isClosed()) { // a restore or a takeover may have moved the run to another cluster
             List<SimulatedClient> idle =
                     scene.clients.stream().filter(client -> !client.busy).toList();

@@ -233,10 +233,9 @@ public final class Recipes implements Activity {
             String output = scene.anyLog(random);
             var total = new WrittenRecord(null, scene.newValue());
             model.promises.whenAppended(total, record -> {
-                // KNOWN FAULT: the move can hold in a new log of the same name. Bug: results-without-their-cursor.
                 Long before = processed.put(input.id(), page.nextOffset);
                 check(
-                        !model.log(input.id()).existsAs(input.name()) || before == null || before == lease.offset(),
+                        before == null || before == lease.offset(),
                         "workers process each record once",
                         () -> record + " begins at " + lease.offset() + ", expected " + before);
             });

@@ -51,7 +51,8 @@ public final class Troubles {
                 Duration.ofMinutes(1),
                 () -> scene.group.store.failureRate > 0 || scene.group.store.hasDamage(),
                 Code.ARCHIVE_UNAVAILABLE);
-        add(Duration.ZERO, () -> scene.model.version() < StateVersion.latest(), Code.REFUSED, Code.UNAVAILABLE);
+        // upgrades.md lists what is refused "Before version 5" and earlier ones.
+        add(Duration.ZERO, () -> scene.model.version() < StateVersion.SOFT_DELETES, Code.REFUSED, Code.UNAVAILABLE);
     }
 
     /** Adds a fault that explains some codes while it is present, and for a time after that. */
@@ -64,7 +65,7 @@ public final class Troubles {
         changes = scene.group.changes;
         return changed
                 || heldCommands > 0
-                || scene.model.clocks.isAnyWrong()
+                || scene.model.clocks.isAnyHarmful()
                 || scene.group.connected().size() < scene.group.nodes.size()
                 || scene.group.leader().isEmpty();
     }

@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 final class WatchedCall implements AutoCloseable {
     /** A node that lags must ask the leader before it gives these answers. */
     private static final Set<Code> CONFIRMED =
-            EnumSet.of(Code.LOG_NOT_FOUND, Code.OFFSET_BEYOND_END, Code.QUEUE_NOT_FOUND);
+            EnumSet.of(Code.LOG_NOT_FOUND, Code.OFFSET_BEYOND_END, Code.QUEUE_NOT_FOUND, Code.LOCK_LOST);
 
     private final Scene scene;
     private final Reasons reasons;
@@ -25,6 +25,7 @@ final class WatchedCall implements AutoCloseable {
     private final long startNanos;
     private final boolean lags;
     private final boolean leads;
+    private final boolean isDeposed;
     private final boolean lacksTrims;
     private final Set<Code> possible = EnumSet.noneOf(Code.class);
     private final List<Reasons.Reason> compelling;
@@ -43,6 +44,8 @@ final class WatchedCall implements AutoCloseable {
         this.lags = applied < startIndex && (reasons.allowsStale || applied == scene.group.appliedIndex);
         this.lacksTrims = node.member().appliedIndex() < scene.lossesEndedIndex;
         this.leads = scene.group.leader().filter(node.node()::equals).isPresent();
+        // errors.md: it "can refuse a change because of the logs and settings that it last knew".
+        this.isDeposed = !leads && node.member().isReadyLeader();
         this.compelling = new ArrayList<>(
                 reasons.all.stream().filter(Reasons.Reason::compels).toList());
         this.stop = scene.model.watch(this::look);
@@ -72,7 +75,7 @@ final class WatchedCall implements AutoCloseable {
         look();
         Code code = failure.code();
         boolean outdated =
-                lags && !CONFIRMED.contains(code) && reasons.all.stream().anyMatch(reason -> reason.code() == code);
+                (lags || isDeposed) && !CONFIRMED.contains(code) && reasons.all.stream().anyMatch(reason -> reason.code() == code);
         check(
                 possible.contains(code)
                         || outdated
