@@ -76,7 +76,8 @@ public final class ProductWorld implements World {
     private static final int SEEDS_PER_ACTIVITY = 6;
 
     /** The names of activities that every seed gets. */
-    private static final List<String> WANTED = Splitter.on(',').omitEmptyStrings().splitToList(System.getProperty("walnut.activity", ""));
+    private static final List<String> WANTED =
+            Splitter.on(',').omitEmptyStrings().splitToList(System.getProperty("walnut.activity", ""));
 
     private final Scheduler scheduler;
     private final Path directory;
@@ -196,7 +197,8 @@ public final class ProductWorld implements World {
                 // These come last, because their final checks let days pass, and weaken the rules about times.
                 new Archiving(scene, packs),
                 new ClockCorrection(scene));
-        List<String> names = activities.stream().map(ProductWorld::nameOf).distinct().toList();
+        List<String> names =
+                activities.stream().map(ProductWorld::nameOf).distinct().toList();
         if (!names.containsAll(WANTED)) {
             throw new IllegalArgumentException("walnut.activity is " + WANTED + ", expected some of " + names);
         }

@@ -19,8 +19,8 @@ import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Administration;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
-import io.walnut.simulation.workload.SimulatedClient;
 import io.walnut.simulation.workload.SerialCaller;
+import io.walnut.simulation.workload.SimulatedClient;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
@@ -65,7 +65,8 @@ public final class LimitedUsers implements Activity {
         this.model = scene.model;
         this.admin = new AccessAdmin(scene);
         this.client = new SimulatedClient(scene, "A limited user");
-        this.caller = new SerialCaller(scene, client, log -> ServiceAttempts.isOwn(log) || log.startsWith(NUMBERED + "/"));
+        this.caller =
+                new SerialCaller(scene, client, log -> ServiceAttempts.isOwn(log) || log.startsWith(NUMBERED + "/"));
         this.service = new ServiceAttempts(scene);
         this.kafka = new KafkaAttempts(scene);
     }

@@ -302,7 +302,8 @@ record ServiceAttempts(Scene scene) {
         String name = deleted.name();
         ModelLog first = deleted.logs().getFirst();
         long index = first.deletedIndex;
-        // If another call has done the work, this one has no effect, and needs no permission for it. Bug: undelete-needs-no-read.
+        // If another call has done the work, this one has no effect, and needs no permission for it. Bug:
+        // undelete-needs-no-read.
         int alone = scene.hasRivalRecovery("user") ? 0 : first.recoveries + 1;
         BooleanSupplier overtaken = () -> first.purgeWasDue || first.recoveries > alone;
         Function<Rights, Verdict> deletes = rights ->
@@ -324,16 +325,18 @@ record ServiceAttempts(Scene scene) {
                                 && (log.sealed || !log.cursors.isEmpty() || log.alteredIndex > log.createdIndex)));
         return change(
                 "brings back " + name + " as " + as,
-                rights -> overtaken.getAsBoolean() ? Verdict.EITHER : deletes.apply(rights)
-                        .and(rights.onDeleted(Effect.READ, deleted.logs(), index))
-                        .and(
-                                taken
-                                        ? Verdict.EITHER
-                                        : Verdict.of(oldNames.stream()
-                                                .allMatch(log -> needed.stream()
-                                                        .allMatch(effect -> rights.mayOnNew(
-                                                                effect, as + log.substring(name.length()))))))
-                        .and(mayNeedMore ? Verdict.EITHER : Verdict.ALLOWED),
+                rights -> overtaken.getAsBoolean()
+                        ? Verdict.EITHER
+                        : deletes.apply(rights)
+                                .and(rights.onDeleted(Effect.READ, deleted.logs(), index))
+                                .and(
+                                        taken
+                                                ? Verdict.EITHER
+                                                : Verdict.of(oldNames.stream()
+                                                        .allMatch(log -> needed.stream()
+                                                                .allMatch(effect -> rights.mayOnNew(
+                                                                        effect, as + log.substring(name.length()))))))
+                                .and(mayNeedMore ? Verdict.EITHER : Verdict.ALLOWED),
                 (service, call) -> scene.recover(service, call, name, first, as, false, "user"));
     }
 

@@ -201,7 +201,10 @@ final class CheckedConsumer {
                         ListOffsetsRequest.EARLIEST_TIMESTAMP,
                         ListOffsetsRequest.LATEST_TIMESTAMP,
                         scene.scheduler.millis() - Scene.anyDuration(random).toMillis(),
-                        model.find(name).map(log -> log.records.lastEntry()).map(last -> last.getValue().timeMs()).orElse(0L)));
+                        model.find(name)
+                                .map(log -> log.records.lastEntry())
+                                .map(last -> last.getValue().timeMs())
+                                .orElse(0L)));
         TopicPartition partition = BrokerConnections.partitionOf(name);
         var request = ListOffsetsRequest.Builder.forConsumer(true, IsolationLevel.READ_COMMITTED)
                 .setTargetTimes(List.of(new ListOffsetsRequestData.ListOffsetsTopic()

@@ -85,7 +85,11 @@ public final class ModelProducers {
 
     void compare() {
         Map<Long, Integer> found = new HashMap<>();
-        model.replica.producers().of(log.id).forEach(info -> found.put(info.producer().producerId(), info.producer().epoch()));
+        model.replica
+                .producers()
+                .of(log.id)
+                .forEach(info ->
+                        found.put(info.producer().producerId(), info.producer().epoch()));
         Map<Long, Integer> expected = Maps.transformValues(byId, producer -> producer.epoch);
         check(
                 found.equals(expected),
@@ -111,7 +115,8 @@ public final class ModelProducers {
         if (known == null) {
             boolean anySequence =
                     item.expectedOffset() == Command.ANY_SEQUENCE && model.version() >= StateVersion.ANY_SEQUENCE;
-            // log_service.proto, began_at: "If it has forgotten any that appended since this offset, it may refuse the first
+            // log_service.proto, began_at: "If it has forgotten any that appended since this offset, it may refuse the
+            // first
             // batch". Bug: evicted-producer-looks-new.
             return new Grounds()
                     .must(item.producerId() != 0 && item.sequence() != 0 && !anySequence, Reason.OUT_OF_SEQUENCE)

@@ -190,7 +190,9 @@ public final class ModelTopics {
         int number = all.indexOf(log);
         if (number == 0 && all.size() > 1) {
             Topic old = topics.remove(log);
-            if (old != null && model.version() >= StateVersion.KEPT_TOPIC_CURSORS && !log.renames().contains(model.index())) {
+            if (old != null
+                    && model.version() >= StateVersion.KEPT_TOPIC_CURSORS
+                    && !log.renames().contains(model.index())) {
                 entry(log).cursors.addAll(old.cursors);
                 entry(log).queues.putAll(old.queues);
             }

@@ -70,7 +70,8 @@ public enum Operation {
             case Command.ConfigureTopicQueue queue -> CHANGE_OF_QUEUE.of(model, queue.series());
             case Command.Alter alter -> CHANGE_OF_SETTINGS.byName(model, alter.name());
             case Command.Create create -> CREATION_OF_PARTITION.byName(model, firstPartition(create.name()));
-            case Command.Configure change when change.create() -> CREATION_OF_PARTITION.byName(model, firstPartition(change.name()));
+            case Command.Configure change
+            when change.create() -> CREATION_OF_PARTITION.byName(model, firstPartition(change.name()));
             case Command.Configure change -> CHANGE_OF_SETTINGS.byName(model, change.name());
             case Command.ConfigureSeries change -> CHANGE_OF_SETTINGS.of(model, change.series());
             case Command.DeclareTopic declare -> CHANGE_OF_SETTINGS.of(model, declare.series());

@@ -245,7 +245,8 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
                                 || log.records.values().stream().noneMatch(ModelRecord::isArchived))) {
             return true;
         }
-        // KNOWN FAULT: the search by name can fail if the name has had several logs. Bug: restore-log-refuses-reused-names.
+        // KNOWN FAULT: the search by name can fail if the name has had several logs. Bug:
+        // restore-log-refuses-reused-names.
         if (logs.stream().anyMatch(log -> !log.renames().isEmpty())) {
             return false;
         }

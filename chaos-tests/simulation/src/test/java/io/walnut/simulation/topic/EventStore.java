@@ -109,7 +109,8 @@ public final class EventStore implements Activity {
     /** One entry then has records of the key in several partitions. */
     private void appendToAll(RandomGenerator random, SimulatedClient user, String key) throws InterruptedException {
         List<NewBatch> batches = new ArrayList<>();
-        topic.partitions().forEach(log -> batches.add(random.nextInt(batches.size() + 1), events(random, log.name, key)));
+        topic.partitions()
+                .forEach(log -> batches.add(random.nextInt(batches.size() + 1), events(random, log.name, key)));
         user.say("appends to all partitions at once");
         var _ = Reply.call(user, 1, (node, call) -> node.service().appends().appendAll(call, batches, List.of()));
         read(random, user, TOPIC, key);
@@ -146,7 +147,8 @@ public final class EventStore implements Activity {
                         .withKeyLog(seen == null ? null : seen.log()));
         boolean unchanged = index == model.index();
         if (random.nextBoolean() && !topic.partitions().isEmpty()) {
-            NewBatch rival = events(random, random.nextBoolean() ? TOPIC : Scene.pick(random, topic.partitions()).name, key);
+            NewBatch rival =
+                    events(random, random.nextBoolean() ? TOPIC : Scene.pick(random, topic.partitions()).name, key);
             operator.start(random, _ -> append(operator, rival));
         }
         user.say("appends " + event + " after " + seen);

@@ -52,7 +52,10 @@ final class HistoryCheck {
                     "a reader gets only visible records",
                     each::toString);
             check(
-                    got.stream().noneMatch(earlier -> earlier.equals(record) || isBefore(record, earlier) || wasShownBefore(record, earlier)),
+                    got.stream()
+                            .noneMatch(earlier -> earlier.equals(record)
+                                    || isBefore(record, earlier)
+                                    || wasShownBefore(record, earlier)),
                     RULE,
                     () -> record + " follows " + got);
             got.stream()
@@ -77,7 +80,8 @@ final class HistoryCheck {
 
     /** A history keeps the order that it has once shown, for as long as the keys stay indexed. */
     private static boolean wasShownBefore(ModelRecord one, ModelRecord other) {
-        return one.shownBefore.getOrDefault(other, -1L) > Math.max(one.log.withoutKeysIndex, other.log.withoutKeysIndex);
+        return one.shownBefore.getOrDefault(other, -1L)
+                > Math.max(one.log.withoutKeysIndex, other.log.withoutKeysIndex);
     }
 
     /** Within one entry, only the records of one partition have an order that the model knows. */

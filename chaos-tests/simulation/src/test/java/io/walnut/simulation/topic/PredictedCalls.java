@@ -7,8 +7,8 @@ import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.simulation.workload.Reply;
-import io.walnut.simulation.workload.SimulatedClient;
 import io.walnut.simulation.workload.SerialCaller;
+import io.walnut.simulation.workload.SimulatedClient;
 import java.util.Optional;
 
 /** Makes calls whose answer is known beforehand, unless another client changes the same logs during the call. Bug: topic-with-a-hole. */

@@ -12,8 +12,8 @@ import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Scene;
-import io.walnut.simulation.workload.SimulatedClient;
 import io.walnut.simulation.workload.SerialCaller;
+import io.walnut.simulation.workload.SimulatedClient;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
@@ -102,7 +102,9 @@ public final class TopicChanges implements Activity {
                 null,
                 "creates a large topic",
                 (service, call) -> service.topics().create(call, NAME, LARGE, Map.of(), 0));
-        for (int size = LARGE + 1; created && size <= LARGE + 2 && topic.partitions().size() == size - 1; size++) {
+        for (int size = LARGE + 1;
+                created && size <= LARGE + 2 && topic.partitions().size() == size - 1;
+                size++) {
             int count = size;
             if (calls.expect(
                     null, "grows it", (service, call) -> service.topics().grow(call, TOPIC, count))) {

@@ -379,7 +379,8 @@ public final class Administration implements Activity {
 
     /** Gives all partitions the same value one by one, and then creates the next one. */
     private void changeEachPartition(RandomGenerator random) throws Exception {
-        List<String> names = scene.model.logsOf(Scene.TOPIC).stream().map(log -> log.name).toList();
+        List<String> names =
+                scene.model.logsOf(Scene.TOPIC).stream().map(log -> log.name).toList();
         Map<Setting, Long> changes = settings(random, scene.model.version(), random.nextInt(2));
         long epoch = random.nextLong(1, 3);
         for (String name : names) {
@@ -392,7 +393,14 @@ public final class Administration implements Activity {
         String next = Scene.TOPIC + "/" + Math.min(names.size(), Scene.MAX_PARTITIONS - 1);
         admin.say("creates " + next);
         admin.call(
-                scene.reasons().may(Code.REFUSED, () -> !scene.model.logsOf(Scene.TOPIC).stream().map(log -> log.name).toList().equals(names) || names.contains(Scene.TOPIC)),
+                scene.reasons()
+                        .may(
+                                Code.REFUSED,
+                                () -> !scene.model.logsOf(Scene.TOPIC).stream()
+                                                .map(log -> log.name)
+                                                .toList()
+                                                .equals(names)
+                                        || names.contains(Scene.TOPIC)),
                 (node, call) -> node.service().logs().create(call, next, Map.of(), true));
     }
 

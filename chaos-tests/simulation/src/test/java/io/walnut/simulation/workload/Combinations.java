@@ -6,7 +6,8 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /** Gives a topic one of everything, and then applies a few operations to it, sometimes while it is deleted. */
-public record Combinations(Scene scene, Administration administration, List<Activity> others) implements Activity.Action {
+public record Combinations(Scene scene, Administration administration, List<Activity> others)
+        implements Activity.Action {
     /** Short, because the state must not expire before the operations. */
     private static final Duration PATIENCE = Duration.ofMillis(400);
 

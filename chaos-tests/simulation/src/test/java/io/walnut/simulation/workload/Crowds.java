@@ -72,7 +72,13 @@ public final class Crowds implements Activity {
     public void afterQuietWeek(RandomGenerator random) {
         crowd.start(random, _ -> {
             for (Sent first : stamped) {
-                var _ = Reply.call(crowd, 1, (node, call) -> node.service().appends().append(call, first.batch).get());
+                var _ = Reply.call(
+                        crowd,
+                        1,
+                        (node, call) -> node.service()
+                                .appends()
+                                .append(call, first.batch)
+                                .get());
             }
         });
     }
@@ -135,7 +141,9 @@ public final class Crowds implements Activity {
         for (int left = count; left > 0; left--) {
             long beganAt = model.log(log.id()).end;
             NewBatch batch = newBatch(
-                    log.name(), new NewBatch.Stamp(random.nextLong(1, Long.MAX_VALUE), random.nextInt(3), 0, OptionalLong.of(beganAt)));
+                    log.name(),
+                    new NewBatch.Stamp(
+                            random.nextLong(1, Long.MAX_VALUE), random.nextInt(3), 0, OptionalLong.of(beganAt)));
             crowd.appendOnce(2, batch);
             if (sent(batch).record.log.id == log.id()) {
                 stamped.add(sent(batch));

@@ -38,7 +38,8 @@ final class WatchedCall implements AutoCloseable {
         this.startIndex = scene.model.index();
         this.startNanos = scene.scheduler.nanoTime();
         long applied = node.member().appliedIndex();
-        // reads.md: a local read sees "what the node has applied, which can be arbitrarily old". Other calls may miss only
+        // reads.md: a local read sees "what the node has applied, which can be arbitrarily old". Other calls may miss
+        // only
         // the entries that no node has applied, because nothing of those "was acknowledged before the call".
         // Bug: record-limit-ignored.
         this.lags = applied < startIndex && (reasons.allowsStale || applied == scene.group.appliedIndex);
@@ -74,8 +75,9 @@ final class WatchedCall implements AutoCloseable {
     void failed(ServiceException failure) {
         look();
         Code code = failure.code();
-        boolean outdated =
-                (lags || isDeposed) && !CONFIRMED.contains(code) && reasons.all.stream().anyMatch(reason -> reason.code() == code);
+        boolean outdated = (lags || isDeposed)
+                && !CONFIRMED.contains(code)
+                && reasons.all.stream().anyMatch(reason -> reason.code() == code);
         check(
                 possible.contains(code)
                         || outdated

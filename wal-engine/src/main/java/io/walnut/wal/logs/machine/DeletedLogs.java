@@ -106,17 +106,19 @@ public final class DeletedLogs {
         }
         var publishing = new Publishing(state);
         LogState first = Objects.requireNonNull(recoverable.get(deletion)).getFirst();
-        return publishing.refuse(first, undelete.name(), deletion.partitions(), false).orElseGet(() -> {
-            List<LogState> all = take(deletion);
-            all.forEach(log -> log.setDeletion(null));
-            Map<Setting, Long> changes = undelete.changes();
-            all.forEach(log -> log.configure(changes));
-            if (deletion.partitions() > 0) {
-                all.getFirst().setTopic(all.getFirst().topic().withSettings(changes));
-            }
-            publishing.publish(all, all.getFirst().name(), undelete.name(), deletion.partitions());
-            return LogStateMachine.done(all.getFirst());
-        });
+        return publishing
+                .refuse(first, undelete.name(), deletion.partitions(), false)
+                .orElseGet(() -> {
+                    List<LogState> all = take(deletion);
+                    all.forEach(log -> log.setDeletion(null));
+                    Map<Setting, Long> changes = undelete.changes();
+                    all.forEach(log -> log.configure(changes));
+                    if (deletion.partitions() > 0) {
+                        all.getFirst().setTopic(all.getFirst().topic().withSettings(changes));
+                    }
+                    publishing.publish(all, all.getFirst().name(), undelete.name(), deletion.partitions());
+                    return LogStateMachine.done(all.getFirst());
+                });
     }
 
     Result purge(Command.Purge purge) {

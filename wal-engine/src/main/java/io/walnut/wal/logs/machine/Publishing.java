@@ -80,7 +80,8 @@ record Publishing(LogStateMachine state) {
             topic = replaced.getFirst().topic();
         } else if (partitions == 0
                 && (LogName.partitionNumber(name) != 0 || state.log(LogName.parent(name) + "/1") != null)) {
-            topic = Objects.requireNonNullElse(state.topicCommands.keptAtReturn(first, formerName, name), TopicState.SINGLE);
+            topic = Objects.requireNonNullElse(
+                    state.topicCommands.keptAtReturn(first, formerName, name), TopicState.SINGLE);
         }
         for (LogState log : replaced) {
             state.byId.beforeChange(log);

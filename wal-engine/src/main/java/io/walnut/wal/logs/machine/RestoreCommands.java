@@ -93,20 +93,22 @@ record RestoreCommands(LogStateMachine state) {
             return LogStateMachine.exists(logs.getFirst());
         }
         var publishing = new Publishing(state);
-        return publishing.refuse(sources.getFirst(), finish.name(), partitions, true).orElseGet(() -> {
-            for (int number = 0; number < logs.size(); number++) {
-                LogState log = logs.get(number);
-                state.byId.beforeChange(log);
-                state.byName.remove(log);
-                log.adopt(
-                        sources.get(number),
-                        timeMs -> Math.clamp(state.storedTime(timeMs), 0, state.lastTimestampMs()));
-                log.setKeyScopes(Stream.concat(log.keyScopes().stream(), Stream.of(logs.getFirst().id))
-                        .toList());
-            }
-            publishing.publish(logs, sources.getFirst().name(), finish.name(), partitions);
-            return LogStateMachine.done(logs.getFirst());
-        });
+        return publishing
+                .refuse(sources.getFirst(), finish.name(), partitions, true)
+                .orElseGet(() -> {
+                    for (int number = 0; number < logs.size(); number++) {
+                        LogState log = logs.get(number);
+                        state.byId.beforeChange(log);
+                        state.byName.remove(log);
+                        log.adopt(
+                                sources.get(number),
+                                timeMs -> Math.clamp(state.storedTime(timeMs), 0, state.lastTimestampMs()));
+                        log.setKeyScopes(Stream.concat(log.keyScopes().stream(), Stream.of(logs.getFirst().id))
+                                .toList());
+                    }
+                    publishing.publish(logs, sources.getFirst().name(), finish.name(), partitions);
+                    return LogStateMachine.done(logs.getFirst());
+                });
     }
 
     /** @param topicSize the size that the topic in the source must have, or 0 for any */

@@ -131,7 +131,8 @@ final class TopicCommands {
     Optional<Result> refuseJoin(String name, @Nullable LogState existing) {
         LogState replaced = state.log(name);
         LogState first = replaced != null ? topics.firstOf(replaced) : firstBefore(name);
-        TopicState topic = first != null ? first.topic() : existing == null ? null : keptAtReturn(existing, existing.name(), name);
+        TopicState topic =
+                first != null ? first.topic() : existing == null ? null : keptAtReturn(existing, existing.name(), name);
         if (topic == null || state.version() < StateVersion.KEPT_TOPIC_CURSORS) {
             return Optional.empty();
         }
@@ -164,7 +165,8 @@ final class TopicCommands {
         int limit = Threshold.CURSORS.or(Cursors.MAX);
         return all.size() <= limit
                 ? Optional.empty()
-                : refusal("log '" + log.name() + "' would have " + all.size() + " cursors with those of the topic '" + name
+                : refusal("log '" + log.name() + "' would have " + all.size() + " cursors with those of the topic '"
+                        + name
                         + "', but can have at most " + limit
                         + "; remove cursors first. A deleted or restored log can also get another name");
     }
