@@ -63,6 +63,9 @@ final class BatchSender {
     /** The logs in which the sender has reused sequences. An abandoned batch may have taken them first. */
     private final Set<String> reusedIn = new HashSet<>();
 
+    /** For each name, the first record of the last batch that was appended under it. */
+    private final Map<String, ModelRecord> lastAppended = new HashMap<>();
+
     private record SentBatch(List<WrittenRecord> records, int sequence, ProduceRequest request) {}
 
     /** The transactional id is null for a producer that is only idempotent. */
@@ -89,7 +92,7 @@ final class BatchSender {
                     pending.isEmpty() ? null : pending.getLast().records.getFirst();
             int sequenceBefore = pending.isEmpty() ? 0 : pending.getLast().sequence;
             scene.model.promises.whenAppended(
-                    records.getFirst(), appended.andThen(record -> judge(record, before, sequenceBefore)));
+                    records.getFirst(), appended.andThen(record -> judge(record, before, sequenceBefore)).andThen(record -> lastAppended.put(log, record)));
             pending.add(new SentBatch(
                     records, nextSequences.getOrDefault(log, 0), request(log, records, Scene.pick(random, CODECS))));
         }
@@ -149,18 +152,26 @@ final class BatchSender {
         return pending.isEmpty() ? Errors.NONE : Errors.REQUEST_TIMED_OUT;
     }
 
-    /** errors.md: "If the log has forgotten a producer, a retry [...] fails". Bug: forgotten-kafka-producer. */
+    /** errors.md: a producer "that is displaced during a transaction must abort it". Bug: forgotten-kafka-producer. */
     private boolean wasEvicted(String log) {
         return scene.model
                 .partitionSince(log, -1)
                 .anyMatch(each -> each.producers.evicted.contains(producer.producerId()));
     }
 
-    /** errors.md: under another name, a log's producers "begin at sequence 0". Bug: undelete-restarts-producers. */
+    /**
+     * errors.md: "Clients count sequences for each name", so a log that returns to a name lacks those that went to its namesake. Under another
+     * name, its producers "begin at sequence 0". Bug: undelete-restarts-producers.
+     */
     private boolean wasRestarted(String log) {
+        ModelRecord last = lastAppended.get(log);
         return scene.model
                 .partitionSince(log, -1)
-                .anyMatch(each -> each.producers.hasRestarted(producer.producerId(), producer.epoch()));
+                .anyMatch(each -> each.producers.hasRestarted(producer.producerId(), producer.epoch())
+                        || (last != null
+                                && !each.equals(last.log)
+                                && each.createdIndex < last.appendedIndex
+                                && each.namedIndex > last.appendedIndex));
     }
 
     /** Kafka's records always have a time, and never a time to live. Few lack a key, because a compacted log refuses those. */
