@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A batch as the WAL stored it.
  *
- * @param location with the stored time of the append; the slot is 0 unless the log indexed its keys when the batch was archived
+ * @param location with the stored time of the append; before state 6, the slot is 0 unless the log indexed its keys when the batch was archived
  * @param crc32c the checksum of the writer
  * @param bytes null if the batch is lost, and an operator has accepted that. If it was lost in the archive, its LSN is 0
  */

@@ -6,6 +6,7 @@ import io.walnut.node.pack.ExtentWriter;
 import io.walnut.node.pack.PackWriter;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.BatchReader;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.OffsetRanges;
@@ -83,10 +84,10 @@ final class BatchCopier {
         return new ArchivedBatch(archived(next), item.crc32c(), item.bytes());
     }
 
-    /** The slot orders the records of a key across partitions. Other logs leave it out, so that earlier releases can read their packs. */
+    /** The slot orders the records of a key across partitions. In older states, only a log with a history keeps it, so that earlier releases can read the other packs. */
     private BatchLocation archived(Wanted next) {
         BatchLocation at = next.batch;
-        return member.state().logs().policy(next.extent.logId()).indexKeys()
+        return member.state().version() >= StateVersion.ARCHIVED_SLOTS || member.state().logs().policy(next.extent.logId()).indexKeys()
                 ? at
                 : new BatchLocation(
                         at.lsn(), 0, at.baseOffset(), at.count(), at.timestampMs(), at.bytes(), at.recordTimes());

@@ -13,6 +13,7 @@ import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
@@ -60,6 +61,17 @@ class TierLeaderTest {
                         - archive.extents(b).bytes())
                 .isBetween(890L, 1_000L);
         sim.assertReadable();
+    }
+
+    /** The log may begin to index its keys before the pack is committed, and its history then depends on the slots. */
+    @Test
+    void anArchivedBatchKeepsItsPlaceWithinItsEntry() throws IOException {
+        sim.apply(new Command.Upgrade(StateVersion.ARCHIVED_SLOTS));
+        sim.append(1, a, b);
+        leader.archiveAll();
+
+        assertThat(archive.extents(b).endOffset()).isPositive();
+        assertThat(sim.pages(leader.store).firstStored(b, 0).orElseThrow().slot()).isEqualTo(1);
     }
 
     @Test
