@@ -71,7 +71,8 @@ class TierLeaderTest {
         leader.archiveAll();
 
         assertThat(archive.extents(b).endOffset()).isPositive();
-        assertThat(sim.pages(leader.store).firstStored(b, 0).orElseThrow().slot()).isEqualTo(1);
+        assertThat(sim.pages(leader.store).firstStored(b, 0).orElseThrow().slot())
+                .isEqualTo(1);
     }
 
     @Test

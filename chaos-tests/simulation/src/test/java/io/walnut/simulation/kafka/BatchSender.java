@@ -92,7 +92,9 @@ final class BatchSender {
                     pending.isEmpty() ? null : pending.getLast().records.getFirst();
             int sequenceBefore = pending.isEmpty() ? 0 : pending.getLast().sequence;
             scene.model.promises.whenAppended(
-                    records.getFirst(), appended.andThen(record -> judge(record, before, sequenceBefore)).andThen(record -> lastAppended.put(log, record)));
+                    records.getFirst(),
+                    appended.andThen(record -> judge(record, before, sequenceBefore))
+                            .andThen(record -> lastAppended.put(log, record)));
             pending.add(new SentBatch(
                     records, nextSequences.getOrDefault(log, 0), request(log, records, Scene.pick(random, CODECS))));
         }

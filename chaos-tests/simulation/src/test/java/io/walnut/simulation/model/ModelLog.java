@@ -137,6 +137,13 @@ public final class ModelLog {
         return nameAt(sinceIndex).equals(any) || names.tailMap(sinceIndex).containsValue(any);
     }
 
+    /** Returns the entries that have deleted it. */
+    public Stream<Long> deletions() {
+        return Stream.concat(
+                absences.asRanges().stream().map(absence -> absence.lowerEndpoint()),
+                exists() ? Stream.empty() : Stream.of(deletedIndex));
+    }
+
     /** Returns the entries that have changed its name. */
     public SortedSet<Long> renames() {
         return names.navigableKeySet().tailSet(0L);

@@ -120,7 +120,9 @@ public final class ModelProducers {
             // batch". Bug: evicted-producer-looks-new.
             return new Grounds()
                     .must(item.producerId() != 0 && item.sequence() != 0 && !anySequence, Reason.OUT_OF_SEQUENCE)
-                    .must(model.transactions.logsOf(item.producerId()).anyMatch(id -> id == log.id), Reason.OUT_OF_SEQUENCE)
+                    .must(
+                            model.transactions.logsOf(item.producerId()).anyMatch(id -> id == log.id),
+                            Reason.OUT_OF_SEQUENCE)
                     .may(item.producerId() != 0 && item.beganAt() < forgottenEnd, Reason.OUT_OF_SEQUENCE);
         }
         return new Grounds()

@@ -58,17 +58,21 @@ public final class ModelRecord {
         this.batchBytes = batchBytes;
     }
 
-    /** keys.md: older records of a key "count as removed, too. The same holds if you delete a partition." Bug: deleted-partition-hides-newer-values. */
+    /**
+     * keys.md: older records of a key "count as removed, too. The same holds if you delete a partition." KNOWN FAULT: an undelete of the
+     * partition does not bring them back. Bug: deleted-partition-hides-newer-values.
+     */
     public boolean wentWithAPartition(Model model) {
         String prefix = log.name.replaceFirst("\\d+$", "");
-        return model.allLogs().stream()
-                .filter(other -> !other.exists()
-                        && log.existsAt(other.deletedIndex)
-                        && other.name.startsWith(prefix)
-                        && prefix.endsWith("/"))
-                .flatMap(other -> other.records.values().stream())
-                .anyMatch(newer ->
-                        newer.appendedIndex >= appendedIndex && Objects.equals(newer.payload.key(), payload.key()));
+        return prefix.endsWith("/")
+                && model.allLogs().stream()
+                        .filter(other -> other.name.startsWith(prefix))
+                        .anyMatch(other -> other.deletions()
+                                .filter(log::existsAt)
+                                .anyMatch(index -> other.records.values().stream()
+                                        .anyMatch(newer -> newer.appendedIndex >= appendedIndex
+                                                && newer.appendedIndex < index
+                                                && Objects.equals(newer.payload.key(), payload.key()))));
     }
 
     public boolean isLive() {

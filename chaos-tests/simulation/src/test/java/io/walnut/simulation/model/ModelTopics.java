@@ -33,6 +33,10 @@ public final class ModelTopics {
 
     private static final class Topic {
         boolean declared;
+
+        /** The last entry that has turned it into numbered logs, or back. */
+        long redeclaredIndex = -1;
+
         long epoch;
         final Map<Setting, Long> settings = new EnumMap<>(Setting.class);
         final Set<String> cursors = new TreeSet<>();
@@ -50,6 +54,11 @@ public final class ModelTopics {
 
     public boolean areStored() {
         return model.version() >= StateVersion.STORED_TOPICS;
+    }
+
+    /** Returns the last entry with which a topic has become numbered logs or a topic again, or -1. */
+    public long redeclaredIndex(ModelLog log) {
+        return of(log).map(topic -> topic.redeclaredIndex).orElse(-1L);
     }
 
     /** False before topics are stored. */
@@ -119,6 +128,7 @@ public final class ModelTopics {
         Topic topic = entry(first);
         if (topic.declared != declared) {
             topic.declared = declared;
+            topic.redeclaredIndex = !declared || topic.redeclaredIndex >= 0 ? model.index() : -1;
             topic.epoch = 0;
             topic.settings.clear();
             topic.settings.putAll(first.settings);

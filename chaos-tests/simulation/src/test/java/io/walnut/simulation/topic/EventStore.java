@@ -133,7 +133,7 @@ public final class EventStore implements Activity {
             List<ModelRecord> before = map.lastOfEachPartition(key, model.index() - 1);
             check(
                     before.stream()
-                            .filter(ModelRecord::isLive)
+                            .filter(record -> record.isLive() && !record.wentWithAPartition(model))
                             .allMatch(record -> (seen == null ? isNoValue(record.payload) : KeyMap.isAt(record, seen))
                                     || before.stream()
                                             .anyMatch(other ->
@@ -290,6 +290,15 @@ public final class EventStore implements Activity {
         List<ModelLog> partitions = topic.partitions();
         int how = random.nextInt(7);
         if (partitions.isEmpty()) {
+            return;
+        }
+        if (how == 6 && partitions.size() > 1) {
+            ModelLog last = partitions.getLast();
+            operator.say("deletes " + last.name);
+            var _ = Reply.call(operator, 1, (node, call) -> {
+                node.service().logs().delete(call, TOPIC + "/" + (partitions.size() - 1), last.id, true);
+                return true;
+            });
             return;
         }
         var name = TopicName.of(random.nextBoolean() ? TOPIC : Scene.pick(random, partitions).name);

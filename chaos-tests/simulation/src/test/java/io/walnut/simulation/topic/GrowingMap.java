@@ -30,7 +30,6 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.random.RandomGenerator;
-import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import jdk.jfr.Event;
 import org.apache.kafka.common.utils.Utils;
@@ -215,7 +214,7 @@ public final class GrowingMap implements Activity {
                 .forEach(record -> model.promises.whenAppended(record, copy -> requireFirstCopy(first, copy)));
         long knownIndex = writer.knowsIndex();
         boolean fencesAll = isWhole(writer) && topic.isDeclared();
-        map.sending(append.records(), new KeyMap.Write(model.index()));
+        map.sending(append.records(), new KeyMap.Write(model.index(), knownIndex));
 
         Optional<Reply<List<Stored>>> judged = send(random, writer, append);
         judged.ifPresent(reply -> {
@@ -264,7 +263,7 @@ public final class GrowingMap implements Activity {
                 .isPresent();
         if (!reply.isFinal()
                 || !sameTopic
-                || !hasLostNoPartition(knownIndex, beganIndex)
+                || !hasLostNoPartitionSince(knownIndex)
                 || (reply.code() == Code.FENCED && topic.epoch() > epoch)) {
             return Optional.empty();
         }
@@ -278,9 +277,11 @@ public final class GrowingMap implements Activity {
         return Optional.of(reply);
     }
 
-    /** Returns whether the topic still has the partitions that it had at these indexes. */
-    private boolean hasLostNoPartition(long... indexes) {
-        return LongStream.of(indexes).allMatch(index -> topic.partitions().containsAll(topic.partitionsAt(index)));
+    private boolean hasLostNoPartitionSince(long index) {
+        return model.allLogs().stream()
+                .filter(log -> log.name.startsWith(TOPIC + "/"))
+                .flatMap(ModelLog::deletions)
+                .allMatch(deleted -> deleted <= index);
     }
 
     private List<ModelRecord> copies(WrittenRecord payload) {
@@ -368,8 +369,7 @@ public final class GrowingMap implements Activity {
                         .flatMap(record -> model.promises.copies(record).stream())
                         .allMatch(copy -> topic.partitions().contains(copy.log))
                 // upgrades.md: "Each partition keeps its own idempotency keys", so they go with it.
-                && (!first.perPartition
-                        || hasLostNoPartition(first.beganIndex, Math.min(first.acknowledgedIndex, model.index())))
+                && (!first.perPartition || hasLostNoPartitionSince(first.beganIndex))
                 && scene.scheduler.millis() + model.clocks.slackSince(first.beganIndex)
                         < first.beganMs + first.windowMs;
     }
@@ -497,7 +497,7 @@ public final class GrowingMap implements Activity {
         if (reply == null
                 || before.size() > 1
                 || changedSince(index, key, records)
-                || (wasPresent && last.payload.expires() && map.mayBeAbsent(last))) {
+                || (wasPresent && map.mayBeAbsent(last))) {
             return;
         }
         boolean holds = expected == null ? !wasPresent : wasPresent && KeyMap.isAt(last, expected);

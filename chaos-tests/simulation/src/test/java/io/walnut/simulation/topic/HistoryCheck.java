@@ -5,6 +5,7 @@ import static io.walnut.node.simulation.BrokenRule.check;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
+import io.walnut.wal.logs.StateVersion;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiPredicate;
@@ -59,7 +60,8 @@ final class HistoryCheck {
                     RULE,
                     () -> record + " follows " + got);
             got.stream()
-                    .filter(earlier -> earlier.appendedIndex == record.appendedIndex)
+                    .filter(earlier -> earlier.appendedIndex == record.appendedIndex
+                            && model.version() >= StateVersion.ARCHIVED_SLOTS)
                     .forEach(earlier -> earlier.shownBefore.put(record, beganIndex));
             got.add(record);
         }
@@ -78,7 +80,7 @@ final class HistoryCheck {
         }
     }
 
-    /** A history keeps the order that it has once shown, for as long as the keys stay indexed. */
+    /** A history keeps the order that it has once shown, for as long as the keys stay indexed. upgrades.md: before version 6, records "can change places". */
     private static boolean wasShownBefore(ModelRecord one, ModelRecord other) {
         return one.shownBefore.getOrDefault(other, -1L)
                 > Math.max(one.log.withoutKeysIndex, other.log.withoutKeysIndex);

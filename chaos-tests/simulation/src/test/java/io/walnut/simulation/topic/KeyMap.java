@@ -41,8 +41,12 @@ public final class KeyMap {
     static final class Write {
         final long beganIndex;
 
-        Write(long beganIndex) {
+        /** The caller has known the topic as it was at this index, or later. */
+        final long knownIndex;
+
+        Write(long beganIndex, long knownIndex) {
             this.beganIndex = beganIndex;
+            this.knownIndex = knownIndex;
         }
     }
 
@@ -136,18 +140,21 @@ public final class KeyMap {
         if (newer.lost) {
             return false;
         }
+        long redeclaredIndex = model.topics.redeclaredIndex(newer.log);
+        boolean stayed = redeclaredIndex < 0 || (topic.isDeclared() && wasRemovedAfter(newer, redeclaredIndex));
         if (newer.removal != ModelRecord.Removal.COMPACTED) {
             // upgrades.md: "Before the switch, a trim of one partition [...] can make gets return an older value".
             // partitions.md: "the map begins with the records that the topic has then". Bug: trim-uncovers-a-value.
             return topic.isDeclared()
+                    && stayed
                     && wasRemovedAfter(newer, model.storedTopicsIndex)
                     && wasRemovedAfter(newer, Math.max(newer.log.withoutKeysIndex, older.log.withoutKeysIndex));
         }
         // KNOWN FAULT: in numbered logs, a trim or a compaction lets an older value return, unless a delete was copied
         // to it. Bug: compaction-uncovers-a-value.
         Write delete = newer.payload.value() == null ? writes.get(newer.payload) : null;
-        return topic.hasAlwaysBeenDeclared()
-                || (topic.isDeclared() && newer.appendedIndex > model.storedTopicsIndex)
+        return (stayed && topic.hasAlwaysBeenDeclared())
+                || (stayed && topic.isDeclared() && newer.appendedIndex > model.storedTopicsIndex)
                 || (delete != null && older.visibleIndex <= delete.beganIndex);
     }
 
@@ -163,8 +170,9 @@ public final class KeyMap {
     void requireDeleted(WrittenRecord delete) {
         Write write = writes.get(delete);
         // partitions.md: "In a compacted topic, a delete goes to each partition that has a value of the key."
-        // Bug: delete-misses-a-partition.
-        if (topic.partitions().stream().anyMatch(log -> !log.isCompacted() || log.alteredIndex > write.beganIndex)) {
+        // Java's appends can need 30 seconds "to notice that a topic has become compacted". Bug:
+        // delete-misses-a-partition.
+        if (topic.partitions().stream().anyMatch(log -> !log.isCompacted() || log.alteredIndex > write.knownIndex)) {
             return;
         }
         for (ModelRecord last : lastOfEachPartition(delete.key(), model.index())) {

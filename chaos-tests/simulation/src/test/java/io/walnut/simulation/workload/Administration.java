@@ -199,8 +199,17 @@ public final class Administration implements Activity {
         long offset = scene.anyOffset(random, log.name());
         admin.say("trims " + log.name() + " before offset " + offset);
         admin.call(
-                scene.reasons().log(log).readable(name, offset),
+                removal(name).log(log).readable(name, offset),
                 (node, call) -> node.service().logs().trim(call, log.name(), log.id(), offset));
+    }
+
+    /** partitions.md: "A large trim can fail with `Unavailable` meanwhile, and continues when it is repeated." */
+    private Reasons removal(String name) {
+        return scene.reasons()
+                .may(
+                        Code.UNAVAILABLE,
+                        name,
+                        log -> log.findsKeys() && scene.model.topics.isDeclared(log) && log.end - log.start > 100);
     }
 
     private void compact(RandomGenerator random, String name) throws Exception {
@@ -502,7 +511,7 @@ public final class Administration implements Activity {
                             .thenComparing(each -> each.name)
                             .reversed())
                     .toList()) {
-                admin.call(scene.reasons().may(Code.LOG_NOT_FOUND, () -> !log.exists()), (node, call) -> {
+                admin.call(removal(log.name).may(Code.LOG_NOT_FOUND, () -> !log.exists()), (node, call) -> {
                     node.service().logs().delete(call, log.name, log.id, true);
                     return null;
                 });

@@ -122,6 +122,7 @@ public final class SerialCaller {
                         log.id,
                         log.start,
                         log.end,
+                        log.stableOffset(),
                         log.live().count(),
                         log.sealed,
                         log.writerEpoch,
