@@ -411,6 +411,7 @@ public final class JobOperations {
                         && LogName.parent(log.name()).equals(series.name());
         if (replica.find(receipt.logId()).filter(belongs).isEmpty()) {
             lookup.catchUp(call, "does not know the log of the receipt"); // it may have been deposed
+            leader.requireLeader();
         }
         LogInfo log = replica.find(receipt.logId())
                 .filter(belongs)
