@@ -7,10 +7,12 @@ import io.walnut.node.security.Acl.ResourceType;
 import io.walnut.simulation.cluster.ScriptedGroup;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.topic.ModelTopic;
+import io.walnut.simulation.workload.Scene;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** What a client may do after the entry with an index, by docs/operate/access.md and "Permissions" in docs/operate/security.md. */
@@ -156,6 +158,18 @@ final class Rights {
     /** For a log that does not exist, and would be a partition if it has a number. */
     boolean mayOnNew(Effect effect, String log) {
         return decide(effect, log, withoutNumber(log));
+    }
+
+    /**
+     * Returns whether a log has the name of a topic, or a numbered log lies beyond its end. The topic can then be neither created nor grown,
+     * and a rule for it need not cover the new logs.
+     */
+    boolean isBlocked(String topic) {
+        int size = new ModelTopic(group, topic).partitionsAt(index).size();
+        return group.model.find(topic, index).isPresent()
+                || IntStream.rangeClosed(size, Scene.MAX_PARTITIONS)
+                        .anyMatch(number ->
+                                group.model.find(topic + "/" + number, index).isPresent());
     }
 
     private boolean decide(Effect effect, String log, String topic) {

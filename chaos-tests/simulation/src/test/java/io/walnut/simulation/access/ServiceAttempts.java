@@ -220,7 +220,7 @@ record ServiceAttempts(Scene scene) {
                                 (service, call) -> service.logs().create(call, LOG, Map.of(), true)),
                         change(
                                 "creates the topic",
-                                rights -> size > 0
+                                rights -> size > 0 || rights.isBlocked(TOPIC)
                                         ? Verdict.EITHER
                                         : Verdict.of(rights.mayOnNew(Effect.CREATE, TOPIC + "/0")
                                                 && rights.mayOnNew(Effect.CREATE, TOPIC + "/1")),
@@ -228,7 +228,10 @@ record ServiceAttempts(Scene scene) {
                         change(
                                 "adds a partition",
                                 // "Denying DESCRIBE denies both, as well as changing a topic."
-                                rights -> size == 0 || size > 3
+                                rights -> size == 0
+                                                || size > 3
+                                                || rights.isBlocked(TOPIC)
+                                                || rights.logsOf(TOPIC).size() != size
                                         ? Verdict.EITHER
                                         : Verdict.of(rights.mayOnNew(Effect.ADD_PARTITION, TOPIC + "/" + size))
                                                 .and(
@@ -330,7 +333,7 @@ record ServiceAttempts(Scene scene) {
                         : deletes.apply(rights)
                                 .and(rights.onDeleted(Effect.READ, deleted.logs(), index))
                                 .and(
-                                        taken
+                                        taken || (deleted.partitions() > 0 && rights.isBlocked(as))
                                                 ? Verdict.EITHER
                                                 : Verdict.of(oldNames.stream()
                                                         .allMatch(log -> needed.stream()
