@@ -6,9 +6,11 @@ import io.walnut.node.simulation.Simulation;
 import io.walnut.simulation.model.Situations;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 class ProductSimulationTest {
@@ -22,6 +24,7 @@ class ProductSimulationTest {
 
     @Test
     @Tag("full")
+    @Timeout(value = 15, unit = TimeUnit.MINUTES) // two minutes of processor time, beside other suites
     void moreSeedsMeetThreeInFourSituations() {
         simulation.check(LongStream.rangeClosed(4, 80));
         assertThat(situations.missing()).hasSizeLessThan(Situations.all().size() / 4);
