@@ -242,7 +242,11 @@ final class ShareConsumer {
                 .toList()) {
             if (part.partitionIndex() < partitions.size()) {
                 parts.put(partitions.get(part.partitionIndex()), part);
-            } else { // the session still has a partition that was deleted
+            } else if (scene.model
+                    .named(Scene.TOPIC + "/" + part.partitionIndex(), asked.index)
+                    .findAny()
+                    .isEmpty()) {
+                // The session has a partition without a log. partitions.md: one behind a gap is still used.
                 check(part.errorCode() != Errors.NONE.code(), "what must be refused is refused", part::toString);
             }
         }
