@@ -145,6 +145,9 @@ public final class StateVersion {
     /** A topic keeps its cursors and queues when an existing log joins it. */
     public static final int KEPT_TOPIC_CURSORS = 6;
 
+    /** A log that extends a declared topic gets the lowest writer epoch of its partitions. */
+    public static final int JOINING_EPOCHS = 6;
+
     /** Every archived batch keeps its place within its entry, because its log may index its keys later. */
     public static final int ARCHIVED_SLOTS = 6;
 

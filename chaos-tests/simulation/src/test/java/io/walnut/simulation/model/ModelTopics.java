@@ -208,7 +208,8 @@ public final class ModelTopics {
             }
         }
         for (ModelLog joined : number < 0 ? all : all.subList(number, all.size())) {
-            raise(joined, entry(all.getFirst()).epoch);
+            boolean inherits = number > 0 && isDeclared(log) && model.version() >= StateVersion.JOINING_EPOCHS;
+            raise(joined, inherits ? lowestEpoch(all.subList(0, number)) : entry(all.getFirst()).epoch);
             addCursors(entry(all.getFirst()), joined);
         }
     }

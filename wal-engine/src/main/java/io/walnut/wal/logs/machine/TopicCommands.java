@@ -258,12 +258,16 @@ final class TopicCommands {
             return;
         }
         String name = LogName.parent(log.name());
+        boolean extendsTopic = number > 0 && !replaces && first.topic().declared();
+        long epoch = extendsTopic && state.version() >= StateVersion.JOINING_EPOCHS
+                ? writerEpoch(partitionsOf(first))
+                : first.topic().writerEpoch();
         int count = number;
         for (LogState next = log;
                 next != null && count < LogSeries.MAX_LOGS;
                 next = replaces ? null : state.log(name + "/" + count)) {
             addCursors(first, next);
-            raise(next, first.topic().writerEpoch());
+            raise(next, epoch);
             count++;
         }
         if (first.equals(log) && !replaces) {
