@@ -20,6 +20,7 @@ import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.record.BatchWriter;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -582,15 +583,23 @@ public final class GrowingMap implements Activity {
             model.promises.whenAppended(
                     record,
                     copy -> check(
-                            // upgrades.md: "Until the switch, a new partition has" no epoch. Bug:
-                            // append-fences-one-partition.
-                            !known.holds()
-                                    || (Math.min(copy.log.createdIndex, known.index) < model.storedTopicsIndex
-                                            && !known.partitions.contains(copy.log)),
+                            !known.holds() || (!known.partitions.contains(copy.log) && mayLackEpoch(copy.log, known)),
                             "a fenced writer stays out of the topic",
                             copy::toString));
             write(random, writer, Append.of(List.of(record), known.epoch - 1));
         }
+    }
+
+    /**
+     * upgrades.md: "Until the switch, a new partition has" no epoch, and before version 6 an undeleted one "does not get a writer epoch".
+     * partitions.md: logs "that you create one by one are not a topic". Bug: append-fences-one-partition.
+     */
+    private boolean mayLackEpoch(ModelLog log, Fence known) {
+        boolean returned = log.namedIndex > log.createdIndex;
+        boolean grown = !returned && scene.group.command(log.createdIndex) instanceof Command.GrowSeries;
+        return Math.min(log.createdIndex, known.index) < model.storedTopicsIndex
+                || (returned && model.version() < StateVersion.JOINING_EPOCHS)
+                || (!grown && !topic.isDeclared());
     }
 
     // ---- The operator
