@@ -193,7 +193,7 @@ public final class ModelTopics {
 
     /**
      * Like {@link #created}, but the log keeps its own settings. If other logs follow a partition 0, they are numbered logs. They get its
-     * topic's cursors and queues if it has kept its name.
+     * topic's epoch, cursors and queues if it has kept its name.
      */
     void undeleted(ModelLog log) {
         List<ModelLog> all = partitionsWith(log);
@@ -203,6 +203,7 @@ public final class ModelTopics {
             if (old != null
                     && model.version() >= StateVersion.KEPT_TOPIC_CURSORS
                     && !log.renames().contains(model.index())) {
+                entry(log).epoch = old.epoch;
                 entry(log).cursors.addAll(old.cursors);
                 entry(log).queues.putAll(old.queues);
             }

@@ -147,14 +147,14 @@ final class TopicCommands {
                         .findFirst());
     }
 
-    /** Returns the cursors and queues that a log {@code NAME/0} gives the numbered logs behind it, if it returns under its own name. */
+    /** Returns the writer epoch, cursors and queues that a log {@code NAME/0} gives the numbered logs behind it, if it returns under its own name. */
     @Nullable
     TopicState keptAtReturn(LogState log, String formerName, String name) {
         TopicState old = log.topic();
         return state.version() >= StateVersion.KEPT_TOPIC_CURSORS
                         && formerName.equals(name)
                         && LogName.partitionNumber(name) == 0
-                ? new TopicState(false, List.of(1), Map.of(), 0, old.cursors(), old.queues())
+                ? new TopicState(false, List.of(1), Map.of(), old.writerEpoch(), old.cursors(), old.queues())
                 : null;
     }
 
