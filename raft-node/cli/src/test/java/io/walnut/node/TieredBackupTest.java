@@ -303,6 +303,33 @@ class TieredBackupTest {
     }
 
     @Test
+    void aRestoredClusterDoesNotOfferADeletedLogWhosePacksItLacks() throws Exception {
+        startWithAnOldRecord();
+        archive(walnut, 3, 500_000);
+        walnut.delete("orders");
+        dropDeadEntries();
+        backUp();
+        Path later = directory.resolve("later");
+
+        try (Members target = new Members(1)) {
+            restoreAndStart(target);
+            run(0, "backup", "create", later, "--endpoints", target.endpoints());
+
+            assertThat(run(
+                            1,
+                            "backup",
+                            "restore-log",
+                            later,
+                            "orders",
+                            "--as=again",
+                            "--endpoints",
+                            target.endpoints()))
+                    .contains("no backup has a log 'orders'");
+            run(0, "backup", "restore-log", backups, "orders", "--as=again", "--endpoints", target.endpoints());
+        }
+    }
+
+    @Test
     void aDeletedArchivedLogReturnsWholeAlthoughItsEntriesAreGone() throws Exception {
         startWithAnOldRecord();
         backUp();

@@ -110,8 +110,14 @@ public final class RestoredMember implements AutoCloseable {
         return groupId.toString();
     }
 
-    /** Makes the new cluster read its own copies of the {@link #neededPacks}, which must exist before it starts. */
+    /**
+     * Makes the new cluster read its own copies of the {@link #neededPacks}, which must exist before it starts. It forgets the deleted logs
+     * that stay only for the sake of backups, because it gets no copies of their packs.
+     */
     public void adoptPacks() throws IOException {
+        if (replicated.state().deletedLogs().hasUnrecoverable()) {
+            append(new Command.ForgetDeletedLogs());
+        }
         if (replicated.state().archive().packCount() > 0) {
             history = historyOf(member.groupId());
             append(new Command.AdoptPacks(history));
