@@ -52,6 +52,7 @@ final class ScriptedMember implements RaftMember {
     long applied;
     private long term;
     private String leaderId;
+    private Long leaderErrorMs;
     private long readyIndex;
     private boolean applyDue;
     private boolean maintenanceDue;
@@ -264,7 +265,16 @@ final class ScriptedMember implements RaftMember {
 
     @Override
     public Optional<Long> expiryTimeMs() {
-        return leads() ? clock.await().map(ClusterClock.Time::earliestMs) : Optional.of(node.environment.millis());
+        if (leads()) {
+            return clock.await().map(ClusterClock.Time::earliestMs);
+        }
+        // Like the real member, a follower asks the leader, and otherwise counts on from its last answer.
+        group.leader()
+                .filter(_ -> isConnected())
+                .flatMap(leader -> leader.member.expiryTimeMs())
+                .ifPresent(ms -> leaderErrorMs = ms - group.scheduler.millis());
+        return Optional.of(
+                leaderErrorMs == null ? node.environment.millis() : group.scheduler.millis() + leaderErrorMs);
     }
 
     @Override
