@@ -103,15 +103,12 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
         } catch (ConfigException e) {
             throw new IllegalStateException(e);
         } catch (IOException e) {
-            if (e instanceof DamagedBackupException) {
-                throw e; // the caller knows whether it has damaged the backup
-            }
             // "The command stops at lost records." The caller has read only one partition.
             // Bug: restore-log-refuses-topics.
-            check(
-                    whole && String.valueOf(e.getMessage()).contains("--skip-lost") && mayHaveLostRecords(topic),
-                    RULE,
-                    e::toString);
+            if (!whole || !String.valueOf(e.getMessage()).contains("--skip-lost") || !mayHaveLostRecords(topic)) {
+                check(e instanceof DamagedBackupException, RULE, e::toString);
+                throw e; // the caller knows whether it has damaged the backup
+            }
         }
     }
 
