@@ -9,6 +9,7 @@ import io.walnut.simulation.workload.Scene;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.StateVersion;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.kafka.common.protocol.Errors;
@@ -55,7 +56,7 @@ record ProducerErrors(Scene scene, long sinceIndex, long sinceNanos) {
             case MESSAGE_TOO_LARGE -> wasEver(log, found -> found.setting(Setting.MAX_RECORD_BYTES) > 0);
             case POLICY_VIOLATION ->
                 refused(Reason.LOG_SEALED, Reason.FENCED)
-                        || scene.troubles.explain(Code.REFUSED, sinceNanos)
+                        || model.versionAt(sinceIndex) < StateVersion.TRANSACTIONS
                         || scene.troubles.explain(Code.HEAP_FULL, sinceNanos);
             default -> BrokerConnections.isRetriable(error);
         };

@@ -80,6 +80,7 @@ public final class Model {
     private long term;
     private int versionAtElection;
     private int versionBefore;
+    private final NavigableMap<Long, Integer> versions = new TreeMap<>(Map.of(Long.MIN_VALUE, 1));
     private long replayedEntries;
 
     public Model(Situations situations, Consumer<String> trace) {
@@ -122,6 +123,10 @@ public final class Model {
     /** Returns the version that the state had when that term began. */
     int versionAtElection() {
         return versionAtElection;
+    }
+
+    public int versionAt(long index) {
+        return versions.floorEntry(index).getValue();
     }
 
     public int version() {
@@ -457,6 +462,7 @@ public final class Model {
                     storedTopicsIndex = index;
                     topics.switched(createdAsTopics);
                 }
+                versions.put(index(), version());
                 say("The state switches to version " + upgrade.version() + ".");
             }
             case Command.ChangeAccess change -> {

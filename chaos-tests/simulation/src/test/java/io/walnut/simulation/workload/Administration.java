@@ -170,6 +170,7 @@ public final class Administration implements Activity {
         boolean topic = log.startsWith(Scene.TOPIC) && kind >= 0;
         admin.say("creates " + (topic ? "the topic " + Scene.TOPIC : log) + " with " + settings);
         Reasons reasons = scene.reasons()
+                .needs(settings)
                 .may(
                         Code.LOG_EXISTS,
                         () -> !scene.model.logsOf(topic ? Scene.TOPIC : log).isEmpty())
@@ -190,7 +191,7 @@ public final class Administration implements Activity {
     private void alter(LogInfo log, Map<Setting, Long> changes) throws Exception {
         admin.say("alters " + log.name() + " to " + changes);
         admin.call(
-                scene.reasons().log(log),
+                scene.reasons().log(log).needs(changes),
                 (node, call) -> node.service().logs().alter(call, log.name(), log.id(), changes));
     }
 
@@ -203,7 +204,7 @@ public final class Administration implements Activity {
                 (node, call) -> node.service().logs().trim(call, log.name(), log.id(), offset));
     }
 
-    /** partitions.md: "A large trim can fail with `Unavailable` meanwhile, and continues when it is repeated." */
+    /** partitions.md: "A large trim can fail with `Unavailable` meanwhile, and continues when it is repeated." Bug: partition-cannot-be-trimmed. */
     private Reasons removal(String name) {
         return scene.reasons()
                 .may(
@@ -289,14 +290,19 @@ public final class Administration implements Activity {
         LogInfo log = admin.describe(name);
         boolean topic = name.endsWith("/0");
         admin.say("deletes " + (topic ? "the topic " + Scene.nameOf(name) : name));
-        admin.call(scene.reasons().log(log).may(Code.REFUSED, () -> !topic && name.contains("/")), (node, call) -> {
-            if (topic) {
-                node.service().topics().deletePartitions(call, Scene.nameOf(name), log.id());
-            } else {
-                node.service().logs().delete(call, log.name(), log.id(), false);
-            }
-            return null;
-        });
+        admin.call(
+                scene.reasons()
+                        .log(log)
+                        .needs(topic ? StateVersion.SERIES : 1)
+                        .may(Code.REFUSED, () -> !topic && name.contains("/")),
+                (node, call) -> {
+                    if (topic) {
+                        node.service().topics().deletePartitions(call, Scene.nameOf(name), log.id());
+                    } else {
+                        node.service().logs().delete(call, log.name(), log.id(), false);
+                    }
+                    return null;
+                });
     }
 
     /** See the table "How long deleted logs stay" in docs/operate/recovery.md. Only a shortage since the deletion counts. Bug: full-disk-shortens-later-deletions. */
@@ -371,7 +377,7 @@ public final class Administration implements Activity {
                 Scene.TOPIC, firstId, Math.clamp(scene.model.logsOf(Scene.TOPIC).size(), 1, Scene.MAX_PARTITIONS - 1));
         Map<Setting, Long> changes = settings(random, scene.model.version(), random.nextInt(3));
         admin.say(changes.isEmpty() ? "adds a partition" : "alters the topic to " + changes);
-        admin.call((node, call) -> {
+        admin.call(scene.reasons().needs(StateVersion.SERIES).needs(changes), (node, call) -> {
             LogCatalog catalog = node.service().catalog();
             if (changes.isEmpty()) {
                 catalog.grow(call, series, series.count() + 1);
@@ -418,7 +424,7 @@ public final class Administration implements Activity {
         var changes =
                 new TreeMap<>(Map.of("entry-" + random.nextInt(3), random.nextInt(3) == 0 ? "" : scene.newValue()));
         admin.say("changes the users and ACLs with " + changes);
-        admin.call((node, _) -> {
+        admin.call(scene.reasons().needs(StateVersion.ACCESS_TABLE), (node, _) -> {
             LogLeader leader = node.logs().leader();
             leader.requireLeader();
             leader.requireStateVersion(StateVersion.ACCESS_TABLE);
@@ -455,6 +461,7 @@ public final class Administration implements Activity {
         ModelLog target = scene.model.log(log.id());
         Reasons reasons = scene.reasons()
                 .log(log)
+                .needs(StateVersion.IMPORTS)
                 .may(Code.OVERLOADED, target::hasQuota)
                 .may(Code.REFUSED, () -> target.writerEpoch != 1)
                 .may(

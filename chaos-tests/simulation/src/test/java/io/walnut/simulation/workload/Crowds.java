@@ -254,7 +254,7 @@ public final class Crowds implements Activity {
     /** Goes on after a refusal because of a limit, which the model has judged. */
     private void unless(LogInfo log, Result.Reason limit, SimulatedClient.Request<?> request) throws Exception {
         try {
-            crowd.call(scene.reasons().log(log), request);
+            crowd.call(scene.reasons().log(log).needs(StateVersion.SETTINGS), request);
         } catch (ServiceException.Rejected e) {
             if (e.reason != limit) {
                 throw e;

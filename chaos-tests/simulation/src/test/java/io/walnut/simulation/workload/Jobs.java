@@ -206,6 +206,7 @@ public final class Jobs implements Activity {
 
     private Reasons usesQueue(String name) {
         return scene.reasons()
+                .needs(StateVersion.QUEUES)
                 .logOrTopic(name)
                 .may(
                         Code.QUEUE_NOT_FOUND,
@@ -266,6 +267,7 @@ public final class Jobs implements Activity {
                         .map(log -> model.queues.settings(log, QUEUE).deadLetterLog()))
                 .orElse(name + ".dead-letters");
         Reasons reasons = scene.reasons()
+                .needs(StateVersion.QUEUES)
                 .logOrTopic(name)
                 .may(Code.LOG_NOT_FOUND, () -> model.logsOf(letters.get()).isEmpty())
                 .may(

@@ -5,8 +5,10 @@ import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 
@@ -45,6 +47,24 @@ public final class Reasons {
 
     public Reasons must(Code code, String log, Predicate<ModelLog> condition) {
         return must(code, () -> model.find(log).filter(condition).isPresent());
+    }
+
+    /** upgrades.md lists the features that are refused before each version of the state. Bug: old-features-need-a-new-state. */
+    public Reasons needs(int version) {
+        return may(Code.REFUSED, () -> model.version() < version)
+                .may(Code.UNAVAILABLE, () -> model.version() < version);
+    }
+
+    /** The call gives a log these settings. */
+    public Reasons needs(Map<Setting, Long> settings) {
+        settings.forEach((setting, value) -> needs(
+                switch (setting) {
+                    case INDEX_KEYS -> value == 0 ? 2 : 5;
+                    case KEEP_LOCAL_MS, KEEP_LOCAL_BYTES, MIN_COMPACTION_LAG_MS, IDEMPOTENCY_WINDOW_MS ->
+                        value == 0 ? 2 : 3;
+                    default -> 2;
+                }));
+        return this;
     }
 
     public Reasons at(Consistency consistency) {

@@ -263,7 +263,7 @@ public final class Recipes implements Activity {
     private Result.Leased lease(SimulatedClient worker, LogInfo log, long durationMs, long epoch) throws Exception {
         worker.say("leases the cursor of " + log.name() + " for " + durationMs + " ms");
         return worker.call(
-                scene.reasons().log(log),
+                scene.reasons().log(log).needs(StateVersion.SETTINGS),
                 (node, call) -> node.service()
                         .cursors()
                         .lease(call, log.name(), log.id(), "work", worker.name, durationMs, epoch));

@@ -19,6 +19,7 @@ import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.ReadCheck;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.KeyChecks;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -228,6 +229,9 @@ public final class SimulatedClient implements CallContext.Source {
         }
         if (batch.expectedOffset().isPresent()) {
             reasons.may(Code.OFFSET_MISMATCH, batch.log(), log -> log.stableOffset() < log.end);
+        }
+        if (!batch.keys().equals(NewBatch.Keys.NONE)) {
+            reasons.needs(StateVersion.KEY_CHECKS);
         }
         if (batch.keys().conditionKey() != null) {
             String key = StandardCharsets.UTF_8

@@ -22,6 +22,7 @@ import io.walnut.simulation.model.ReadCheck;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.topic.KeyMap;
 import io.walnut.simulation.topic.ModelTopic;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.command.LogSeries;
 import java.nio.ByteBuffer;
@@ -79,6 +80,7 @@ public final class TopicUse implements Activity {
         for (int number = 0; number < Scene.MAX_PARTITIONS; number++) { // a record may go to any partition
             reasons.possibly(scene.reasonsToRefuse(Scene.TOPIC + "/" + number, records), Code.LOG_NOT_FOUND);
         }
+        reasons.needs(repeats ? StateVersion.KEY_CHECKS : StateVersion.SETTINGS);
         List<TopicRouter.Appended> parts = client.call(
                 repeats ? 4 : 1,
                 reasons,

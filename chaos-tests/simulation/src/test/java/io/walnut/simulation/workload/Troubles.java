@@ -1,7 +1,6 @@
 package io.walnut.simulation.workload;
 
 import io.walnut.node.service.call.ServiceException.Code;
-import io.walnut.wal.logs.StateVersion;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -51,8 +50,6 @@ public final class Troubles {
                 Duration.ofMinutes(1),
                 () -> scene.group.store.failureRate > 0 || scene.group.store.hasDamage(),
                 Code.ARCHIVE_UNAVAILABLE);
-        // upgrades.md lists what is refused "Before version 5" and earlier ones.
-        add(Duration.ZERO, () -> scene.model.version() < StateVersion.SOFT_DELETES, Code.REFUSED, Code.UNAVAILABLE);
     }
 
     /** Adds a fault that explains some codes while it is present, and for a time after that. */

@@ -14,6 +14,7 @@ import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.KeyChecks;
 import java.util.ArrayList;
@@ -141,6 +142,7 @@ public final class Writing implements Activity {
         boolean applied = writer.call(
                         scene.reasons()
                                 .log(name)
+                                .needs(StateVersion.SETTINGS)
                                 .may(
                                         Code.OUT_OF_SEQUENCE,
                                         () -> scene.model.returns.mayRefuseResolve(
@@ -230,6 +232,7 @@ public final class Writing implements Activity {
                         .collect(Collectors.joining(" and "))
                 + " atomically");
         Reasons reasons = scene.reasons()
+                .needs(StateVersion.SETTINGS)
                 .must(
                         Code.INVALID_ARGUMENT,
                         () -> batches.getFirst().log().equals(batches.getLast().log()));
@@ -250,7 +253,7 @@ public final class Writing implements Activity {
             return;
         }
         Result.Opened opened = writer.call(
-                scene.reasons().log(log),
+                scene.reasons().log(log).needs(StateVersion.SETTINGS),
                 (node, call) -> node.service().producers().open(call, log.name(), log.id(), producerId, 0, false));
         var payload = new WrittenRecord(Scene.anyKey(random), scene.newValue());
         writer.say("resumes after " + opened.appended() + " records, and appends " + payload + " to " + log.name());
@@ -275,7 +278,7 @@ public final class Writing implements Activity {
         int epoch = remove ? 0 : random.nextInt(6);
         writer.say((remove ? "removes" : "opens epoch " + epoch + " of") + " a named producer of " + log.name());
         Result.Opened opened = writer.call(
-                scene.reasons().log(log),
+                scene.reasons().log(log).needs(StateVersion.SETTINGS),
                 (node, call) -> node.service().producers().open(call, log.name(), log.id(), producerId, epoch, remove));
         if (!remove) {
             var stamp = new NewBatch.Stamp(producerId, opened.epoch(), 0, OptionalLong.of(log.endOffset()));
