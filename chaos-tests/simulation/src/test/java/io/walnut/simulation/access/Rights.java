@@ -162,7 +162,8 @@ final class Rights {
 
     /**
      * Returns whether a log has the name of a topic, or a numbered log lies beyond its end. The topic can then be neither created nor grown,
-     * and a rule for it need not cover the new logs.
+     * and a rule for it need not cover the new logs. partitions.md: "A log and a topic cannot have the same name", and such logs "are not a
+     * topic". Bug: topic-needs-no-permission.
      */
     boolean isBlocked(String topic) {
         int size = new ModelTopic(group, topic).partitionsAt(index).size();

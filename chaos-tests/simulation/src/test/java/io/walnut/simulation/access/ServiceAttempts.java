@@ -77,8 +77,9 @@ record ServiceAttempts(Scene scene) {
     }
 
     Attempt any(RandomGenerator random) {
-        return switch (random.nextInt(9)) {
+        return switch (random.nextInt(10)) {
             case 0 -> appending(random);
+            case 9 -> creating(random);
             case 8 -> fencing(random);
             case 1, 2 -> managing(random);
             case 3, 4 -> consuming(random);
@@ -205,12 +206,8 @@ record ServiceAttempts(Scene scene) {
                                 (service, call) -> service.logs().fence(call, LOG, ANY, 1))));
     }
 
-    private Attempt managing(RandomGenerator random) {
-        String log = ownLog(random);
-        String name = Scene.pick(random, List.of(TOPIC, TOPIC, LOG));
-        Map<Setting, Long> settings = Map.of(Setting.MAX_RECORD_BYTES, 1000 + random.nextLong(1000));
+    private Attempt creating(RandomGenerator random) {
         int size = new ModelTopic(scene.group, TOPIC).partitions().size();
-        Function<Rights, Verdict> alters = rights -> rights.on(Effect.ALTER, log);
         return Scene.pick(
                 random,
                 List.of(
@@ -239,7 +236,17 @@ record ServiceAttempts(Scene scene) {
                                                                 ? Verdict.ALLOWED
                                                                 : Verdict.EITHER),
                                 (service, call) ->
-                                        service.topics().grow(call, TopicName.of(TOPIC), Math.min(size + 1, 4))),
+                                        service.topics().grow(call, TopicName.of(TOPIC), Math.min(size + 1, 4)))));
+    }
+
+    private Attempt managing(RandomGenerator random) {
+        String log = ownLog(random);
+        String name = Scene.pick(random, List.of(TOPIC, TOPIC, LOG));
+        Map<Setting, Long> settings = Map.of(Setting.MAX_RECORD_BYTES, 1000 + random.nextLong(1000));
+        Function<Rights, Verdict> alters = rights -> rights.on(Effect.ALTER, log);
+        return Scene.pick(
+                random,
+                List.of(
                         change(
                                 "alters " + log,
                                 alters,
@@ -305,8 +312,8 @@ record ServiceAttempts(Scene scene) {
         String name = deleted.name();
         ModelLog first = deleted.logs().getFirst();
         long index = first.deletedIndex;
-        // If another call has done the work, this one has no effect, and needs no permission for it. Bug:
-        // undelete-needs-no-read.
+        // guarantees.md: calls that overlap "can take effect in either order". The later one has no effect, and needs
+        // no permission for it. Bug: undelete-needs-no-read.
         int alone = scene.hasRivalRecovery("user") ? 0 : first.recoveries + 1;
         BooleanSupplier overtaken = () -> first.purgeWasDue || first.recoveries > alone;
         Function<Rights, Verdict> deletes = rights ->
