@@ -246,7 +246,8 @@ final class ShareConsumer {
                     .named(Scene.TOPIC + "/" + part.partitionIndex(), asked.index)
                     .findAny()
                     .isEmpty()) {
-                // The session has a partition without a log. partitions.md: one behind a gap is still used.
+                // partitions.md: a client that "knows a partition behind a gap goes on using its log".
+                // Bug: share-fetch-ignores-a-missing-partition.
                 check(part.errorCode() != Errors.NONE.code(), "what must be refused is refused", part::toString);
             }
         }

@@ -23,7 +23,7 @@ final class ModelAppends {
     /** By the hash of the log and the idempotency key. */
     private final Map<Object, KeyedBatch> keyed = new HashMap<>();
 
-    /** The logs that the present entry has given their first writer epoch. That aborts transactions only after its last batch. Bug: first-epoch-aborts-nothing. */
+    /** The logs that the present entry has given their first writer epoch. transactions.md: that "aborts the transactions that have records in it", here after the entry's last batch. Bug: first-epoch-aborts-nothing. */
     private final List<ModelLog> firstFenced = new ArrayList<>();
 
     private record KeyedBatch(List<WrittenRecord> records, long offset, long expiresMs, long index, boolean ofTopic) {}

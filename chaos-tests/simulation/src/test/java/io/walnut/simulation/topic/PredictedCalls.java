@@ -11,7 +11,7 @@ import io.walnut.simulation.workload.SerialCaller;
 import io.walnut.simulation.workload.SimulatedClient;
 import java.util.Optional;
 
-/** Makes calls whose answer is known beforehand, unless another client changes the same logs during the call. Bug: topic-with-a-hole. */
+/** Makes calls whose answer is known beforehand, unless another client changes the same logs during the call. guarantees.md: such calls "can take effect in either order". Bug: topic-with-a-hole. */
 record PredictedCalls(SimulatedClient client, SerialCaller caller) {
     interface Change {
         void make(NodeService service, CallContext call) throws ServiceException;

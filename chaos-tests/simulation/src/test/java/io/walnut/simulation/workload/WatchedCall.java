@@ -45,7 +45,8 @@ final class WatchedCall implements AutoCloseable {
         this.lags = applied < startIndex && (reasons.allowsStale || applied == scene.group.appliedIndex);
         this.lacksTrims = node.member().appliedIndex() < scene.lossesEndedIndex;
         this.leads = scene.group.leader().filter(node.node()::equals).isPresent();
-        // errors.md: it "can refuse a change because of the logs and settings that it last knew".
+        // errors.md: it "can refuse a change because of the logs and settings that it last knew". Bug:
+        // record-limit-too-low.
         this.isDeposed = !leads && node.member().isReadyLeader();
         this.compelling = new ArrayList<>(
                 reasons.all.stream().filter(Reasons.Reason::compels).toList());
