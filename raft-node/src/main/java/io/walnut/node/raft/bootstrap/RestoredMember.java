@@ -110,14 +110,8 @@ public final class RestoredMember implements AutoCloseable {
         return groupId.toString();
     }
 
-    /**
-     * Makes the new cluster read its own copies of the {@link #neededPacks}, which must exist before it starts. It forgets the deleted logs
-     * that stay only for the sake of backups, because it gets no copies of their packs.
-     */
+    /** Makes the new cluster read its own copies of the {@link #neededPacks}, which must exist before it starts. */
     public void adoptPacks() throws IOException {
-        if (replicated.state().deletedLogs().hasUnrecoverable()) {
-            append(new Command.ForgetDeletedLogs());
-        }
         if (replicated.state().archive().packCount() > 0) {
             history = historyOf(member.groupId());
             append(new Command.AdoptPacks(history));
@@ -126,6 +120,9 @@ public final class RestoredMember implements AutoCloseable {
 
     /** Aborts the open transactions, forgets all transactional ids, and adds the new members, a snapshot and the term. Durable on return. */
     public void finish() throws IOException {
+        if (replicated.state().deletedLogs().hasUnrecoverable()) { // the new cluster gets no copies of their packs
+            append(new Command.ForgetDeletedLogs());
+        }
         forgetTransactionalIds();
         Promotion.appendMembers(wal, member, history, skipped);
         long term = EntryTag.term(wal.tag(index()));
