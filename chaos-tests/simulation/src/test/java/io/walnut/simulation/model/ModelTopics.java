@@ -66,6 +66,11 @@ public final class ModelTopics {
         return of(log).filter(topic -> topic.declared).isPresent();
     }
 
+    /** Returns the epoch that a log's topic was given by its name. */
+    public long epoch(ModelLog log) {
+        return of(log).map(topic -> topic.epoch).orElse(0L);
+    }
+
     public boolean hasQueue(ModelLog log, String queue) {
         return of(log).filter(topic -> topic.queues.containsKey(queue)).isPresent();
     }
@@ -203,7 +208,7 @@ public final class ModelTopics {
             if (old != null
                     && model.version() >= StateVersion.KEPT_TOPIC_CURSORS
                     && !log.renames().contains(model.index())) {
-                entry(log).epoch = old.epoch;
+                entry(log).epoch = Math.min(old.epoch, lowestEpoch(all));
                 entry(log).cursors.addAll(old.cursors);
                 entry(log).queues.putAll(old.queues);
             }

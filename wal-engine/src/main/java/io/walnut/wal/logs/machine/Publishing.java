@@ -78,6 +78,7 @@ record Publishing(LogStateMachine state) {
         TopicState topic = first.topic();
         if (partitions == 0 && !replaced.isEmpty()) {
             topic = replaced.getFirst().topic();
+            state.topicCommands.raise(first, state.topicCommands.epochForReplacing(replaced.getFirst()));
         } else if (partitions == 0
                 && (LogName.partitionNumber(name) != 0 || state.log(LogName.parent(name) + "/1") != null)) {
             topic = Objects.requireNonNullElse(

@@ -154,8 +154,25 @@ final class TopicCommands {
         return state.version() >= StateVersion.KEPT_TOPIC_CURSORS
                         && formerName.equals(name)
                         && LogName.partitionNumber(name) == 0
-                ? new TopicState(false, List.of(1), Map.of(), old.writerEpoch(), old.cursors(), old.queues())
+                ? new TopicState(false, List.of(1), Map.of(), keptEpoch(old, name), old.cursors(), old.queues())
                 : null;
+    }
+
+    /** The logs that follow may be unrelated ones, whose writers must not be fenced. */
+    private long keptEpoch(TopicState old, String name) {
+        return IntStream.range(1, LogSeries.MAX_LOGS)
+                .mapToObj(number -> state.log(LogName.parent(name) + "/" + number))
+                .takeWhile(Objects::nonNull)
+                .mapToLong(LogState::writerEpoch)
+                .reduce(old.writerEpoch(), Math::min);
+    }
+
+    /** Returns the writer epoch for a log that takes the place of this one. */
+    long epochForReplacing(LogState log) {
+        LogState first = topics.firstOf(log);
+        return first != null && first.topic().declared() && state.version() >= StateVersion.JOINING_EPOCHS
+                ? writerEpoch(partitionsOf(first))
+                : Command.NO_EPOCH;
     }
 
     private static Optional<Result> refuseCursors(String name, TopicState topic, LogState log) {
@@ -378,7 +395,7 @@ final class TopicCommands {
         }
     }
 
-    private void raise(LogState log, long epoch) {
+    void raise(LogState log, long epoch) {
         if (epoch > log.writerEpoch()) {
             state.byId.beforeChange(log);
             Result _ = state.fence(log, epoch);
