@@ -7,7 +7,6 @@ import io.walnut.node.security.Acl.ResourceType;
 import io.walnut.simulation.cluster.ScriptedGroup;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.topic.ModelTopic;
-import io.walnut.simulation.workload.Scene;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
@@ -161,14 +160,14 @@ final class Rights {
     }
 
     /**
-     * Returns whether a log has the name of a topic, or a numbered log lies beyond its end. The topic can then be neither created nor grown,
-     * and a rule for it need not cover the new logs. partitions.md: "A log and a topic cannot have the same name", and such logs "are not a
+     * Returns whether a log has the name of a topic, or a numbered log is in the way of this many partitions. The call is then refused,
+     * and a rule for the topic need not cover the new logs. partitions.md: "A log and a topic cannot have the same name", and such logs "are not a
      * topic". Bug: topic-needs-no-permission.
      */
-    boolean isBlocked(String topic) {
+    boolean isBlocked(String topic, int partitions) {
         int size = new ModelTopic(group, topic).partitionsAt(index).size();
         return group.model.find(topic, index).isPresent()
-                || IntStream.rangeClosed(size, Scene.MAX_PARTITIONS)
+                || IntStream.rangeClosed(size, partitions)
                         .anyMatch(number ->
                                 group.model.find(topic + "/" + number, index).isPresent());
     }

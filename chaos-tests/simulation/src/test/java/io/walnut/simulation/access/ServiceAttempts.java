@@ -217,7 +217,7 @@ record ServiceAttempts(Scene scene) {
                                 (service, call) -> service.logs().create(call, LOG, Map.of(), true)),
                         change(
                                 "creates the topic",
-                                rights -> size > 0 || rights.isBlocked(TOPIC)
+                                rights -> size > 0 || rights.isBlocked(TOPIC, 2)
                                         ? Verdict.EITHER
                                         : Verdict.of(rights.mayOnNew(Effect.CREATE, TOPIC + "/0")
                                                 && rights.mayOnNew(Effect.CREATE, TOPIC + "/1")),
@@ -227,7 +227,7 @@ record ServiceAttempts(Scene scene) {
                                 // "Denying DESCRIBE denies both, as well as changing a topic."
                                 rights -> size == 0
                                                 || size > 3
-                                                || rights.isBlocked(TOPIC)
+                                                || rights.isBlocked(TOPIC, size + 1)
                                                 || rights.logsOf(TOPIC).size() != size
                                         ? Verdict.EITHER
                                         : Verdict.of(rights.mayOnNew(Effect.ADD_PARTITION, TOPIC + "/" + size))
@@ -340,7 +340,9 @@ record ServiceAttempts(Scene scene) {
                         : deletes.apply(rights)
                                 .and(rights.onDeleted(Effect.READ, deleted.logs(), index))
                                 .and(
-                                        taken || (deleted.partitions() > 0 && rights.isBlocked(as))
+                                        taken
+                                                        || (deleted.partitions() > 0
+                                                                && rights.isBlocked(as, deleted.partitions()))
                                                 ? Verdict.EITHER
                                                 : Verdict.of(oldNames.stream()
                                                         .allMatch(log -> needed.stream()

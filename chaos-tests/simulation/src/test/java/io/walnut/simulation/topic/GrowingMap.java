@@ -591,15 +591,17 @@ public final class GrowingMap implements Activity {
     }
 
     /**
-     * upgrades.md: "Until the switch, a new partition has" no epoch, and before version 6 an undeleted one "does not get a writer epoch".
+     * upgrades.md: "Until the switch, a new partition has" no epoch, and before version 6 an undeleted one "does not get a writer epoch
+     * that the other partitions were given one by one".
      * partitions.md: logs "that you create one by one are not a topic". Bug: append-fences-one-partition.
      */
     private boolean mayLackEpoch(ModelLog log, Fence known) {
         boolean returned = log.namedIndex > log.createdIndex;
         boolean grown = !returned && scene.group.command(log.createdIndex) instanceof Command.GrowSeries;
         return Math.min(log.createdIndex, known.index) < model.storedTopicsIndex
-                || (returned && model.version() < StateVersion.JOINING_EPOCHS)
-                || (!grown && !topic.isDeclared());
+                || (model.topics.epoch(log) < known.epoch
+                        && ((returned && model.version() < StateVersion.JOINING_EPOCHS)
+                                || (!grown && !topic.isDeclared())));
     }
 
     // ---- The operator

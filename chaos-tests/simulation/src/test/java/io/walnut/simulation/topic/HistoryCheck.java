@@ -61,7 +61,9 @@ final class HistoryCheck {
                     () -> record + " follows " + got);
             got.stream()
                     .filter(earlier -> earlier.appendedIndex == record.appendedIndex
-                            && model.version() >= StateVersion.ARCHIVED_SLOTS)
+                            && (model.version() >= StateVersion.ARCHIVED_SLOTS
+                                    || Math.max(earlier.log.withoutKeysIndex, record.log.withoutKeysIndex)
+                                            < record.appendedIndex))
                     .forEach(earlier -> earlier.shownBefore.put(record, beganIndex));
             got.add(record);
         }
@@ -80,7 +82,10 @@ final class HistoryCheck {
         }
     }
 
-    /** A history keeps the order that it has once shown, for as long as the keys stay indexed. upgrades.md: before version 6, records "can change places". */
+    /**
+     * A history keeps the order that it has once shown, for as long as the keys stay indexed. upgrades.md: before version 6, records "can
+     * change places" if the index is switched on after their append. Bug: history-goes-by-partition.
+     */
     private static boolean wasShownBefore(ModelRecord one, ModelRecord other) {
         return one.shownBefore.getOrDefault(other, -1L)
                 > Math.max(one.log.withoutKeysIndex, other.log.withoutKeysIndex);

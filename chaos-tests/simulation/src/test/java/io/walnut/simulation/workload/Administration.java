@@ -200,17 +200,19 @@ public final class Administration implements Activity {
         long offset = scene.anyOffset(random, log.name());
         admin.say("trims " + log.name() + " before offset " + offset);
         admin.call(
-                removal(name).log(log).readable(name, offset),
+                removal(name, offset).log(log).readable(name, offset),
                 (node, call) -> node.service().logs().trim(call, log.name(), log.id(), offset));
     }
 
     /** partitions.md: "A large trim can fail with `Unavailable` meanwhile, and continues when it is repeated." Bug: partition-cannot-be-trimmed. */
-    private Reasons removal(String name) {
+    private Reasons removal(String name, long beforeOffset) {
         return scene.reasons()
                 .may(
                         Code.UNAVAILABLE,
                         name,
-                        log -> log.findsKeys() && scene.model.topics.isDeclared(log) && log.end - log.start > 100);
+                        log -> log.findsKeys()
+                                && scene.model.topics.isDeclared(log)
+                                && Math.min(beforeOffset, log.end) - log.start > 100);
     }
 
     private void compact(RandomGenerator random, String name) throws Exception {
@@ -518,7 +520,7 @@ public final class Administration implements Activity {
                             .thenComparing(each -> each.name)
                             .reversed())
                     .toList()) {
-                admin.call(removal(log.name).may(Code.LOG_NOT_FOUND, () -> !log.exists()), (node, call) -> {
+                admin.call(removal(log.name, log.end).may(Code.LOG_NOT_FOUND, () -> !log.exists()), (node, call) -> {
                     node.service().logs().delete(call, log.name, log.id, true);
                     return null;
                 });

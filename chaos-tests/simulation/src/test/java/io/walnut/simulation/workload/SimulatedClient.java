@@ -131,14 +131,14 @@ public final class SimulatedClient implements CallContext.Source {
                 .filter(_ -> scene.calm || random.nextInt(8) > 0)
                 .orElse(anyNode(random));
         if (random.nextDouble() >= scene.lossRate) {
-            return callAt(node, reasons, request);
+            return callAt(node, reasons, true, request);
         }
         if (random.nextBoolean()) {
-            var _ = send(node, reasons, request);
+            var _ = send(node, reasons, true, request);
         } else {
             scene.holdBack(() -> {
                 scene.scheduler.say("A late request of " + name + " reaches " + node.id + ".");
-                var _ = send(node, reasons, request);
+                var _ = send(node, reasons, true, request);
             });
         }
         say("gets no answer from " + node.id);
@@ -152,22 +152,27 @@ public final class SimulatedClient implements CallContext.Source {
     /** Makes one attempt, without network faults. */
     public <T> T callAt(SimulatedNode node, Reasons reasons, Request<T> request)
             throws ServiceException, InterruptedException {
+        return callAt(node, reasons, false, request);
+    }
+
+    private <T> T callAt(SimulatedNode node, Reasons reasons, boolean isChange, Request<T> request)
+            throws ServiceException, InterruptedException {
         environment.sleep(Duration.ofNanos(scene.group.latencyNanos() / 4));
         try {
-            return send(node, reasons, request).get();
+            return send(node, reasons, isChange, request).get();
         } catch (ExecutionException e) {
             throw (ServiceException) e.getCause();
         }
     }
 
-    private <T> CompletableFuture<T> send(SimulatedNode node, Reasons reasons, Request<T> request) {
+    private <T> CompletableFuture<T> send(SimulatedNode node, Reasons reasons, boolean isChange, Request<T> request) {
         SimulatedNode.Running running = node.running().orElse(null);
         if (running == null) {
             return CompletableFuture.failedFuture(ServiceException.unavailable(node.id + " is down"));
         }
         var answer = new CompletableFuture<T>();
         node.environment.startVirtual(() -> {
-            var watched = new WatchedCall(scene, running, name, reasons);
+            var watched = new WatchedCall(scene, running, name, reasons, isChange);
             try (watched) {
                 T result = request.send(running, context(node).withTimeout(TIMEOUT));
                 if (!running.hasCrashed()) {

@@ -22,6 +22,7 @@ final class WatchedCall implements AutoCloseable {
     private final Reasons reasons;
     private final String caller;
     private final long startIndex;
+    private final long knownIndex;
     private final long startNanos;
     private final boolean lags;
     private final boolean leads;
@@ -31,7 +32,7 @@ final class WatchedCall implements AutoCloseable {
     private final List<Reasons.Reason> compelling;
     private final Runnable stop;
 
-    WatchedCall(Scene scene, SimulatedNode.Running node, String caller, Reasons reasons) {
+    WatchedCall(Scene scene, SimulatedNode.Running node, String caller, Reasons reasons, boolean isChange) {
         this.scene = scene;
         this.reasons = reasons;
         this.caller = caller;
@@ -47,7 +48,8 @@ final class WatchedCall implements AutoCloseable {
         this.leads = scene.group.leader().filter(node.node()::equals).isPresent();
         // errors.md: it "can refuse a change because of the logs and settings that it last knew". Bug:
         // record-limit-too-low.
-        this.isDeposed = !leads && node.member().isReadyLeader();
+        this.isDeposed = !leads && node.member().isReadyLeader() && isChange;
+        this.knownIndex = applied;
         this.compelling = new ArrayList<>(
                 reasons.all.stream().filter(Reasons.Reason::compels).toList());
         this.stop = scene.model.watch(this::look);
@@ -76,7 +78,7 @@ final class WatchedCall implements AutoCloseable {
     void failed(ServiceException failure) {
         look();
         Code code = failure.code();
-        boolean outdated = (lags || isDeposed)
+        boolean outdated = (lags || (isDeposed && knownIndex < scene.model.index()))
                 && !CONFIRMED.contains(code)
                 && reasons.all.stream().anyMatch(reason -> reason.code() == code);
         check(
