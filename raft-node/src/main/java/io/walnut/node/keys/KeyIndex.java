@@ -354,14 +354,23 @@ public final class KeyIndex implements AutoCloseable {
                         .findFirst());
     }
 
-    /** Returns whether a key may have a record from the stable offset on, where an open transaction hides it from readers. */
-    public boolean mayHaveUnstableRecord(long logId, ByteBuffer key, long deadlineNanos) throws IOException {
-        long end = pages.state().logs().describe(logId).map(LogInfo::endOffset).orElse(0L);
-        long stable = pages.state().transactions().stableOffset(logId).orElse(end);
-        RecordScan.Visitor hasOtherKey =
-                (_, record, _) -> !key.equals(record.key()) && environment.nanoTime() - deadlineNanos < 0;
+    /**
+     * Returns whether a key has a record between an offset and the described end, also where an open transaction hides it from readers. Reads
+     * all of those records. Returns true for a log that is deleted meanwhile.
+     */
+    public boolean hasRecordFrom(LogInfo log, long offset, ByteBuffer key, long deadlineNanos)
+            throws IOException, TimeoutException {
+        long end = log.endOffset();
+        boolean[] found = {false};
+        RecordScan.Visitor goesOn = (_, record, _) -> {
+            found[0] = key.equals(record.key());
+            return !found[0] && environment.nanoTime() - deadlineNanos < 0;
+        };
         try {
-            return new RecordScan(pages, logId).visit(stable, end, hasOtherKey) < end;
+            if (new RecordScan(pages, log.id()).visit(offset, end, goesOn) < end && !found[0]) {
+                throw new TimeoutException("there is no time left to read the records that it hides");
+            }
+            return found[0];
         } catch (LogDeletedException e) {
             return true;
         }

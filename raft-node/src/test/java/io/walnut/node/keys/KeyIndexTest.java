@@ -411,11 +411,17 @@ class KeyIndexTest {
         try (KeyIndex index = open()) {
             newest.put(1, 0L);
             check(index, IntStream.of(1));
-            assertThat(index.mayHaveUnstableRecord(1, ByteBuffer.wrap(key(1)), deadline()))
+            var log = logs.logs().describe(1).orElseThrow();
+            assertThat(index.hasRecordFrom(log, 1, ByteBuffer.wrap(key(1)), deadline()))
                     .isTrue();
-            assertThat(index.mayHaveUnstableRecord(1, ByteBuffer.wrap(key(2)), deadline()))
+            assertThat(index.hasRecordFrom(log, 1, ByteBuffer.wrap(key(2)), deadline()))
                     .isFalse();
+            assertThatThrownBy(() -> index.hasRecordFrom(log, 1, ByteBuffer.wrap(key(2)), System.nanoTime()))
+                    .isInstanceOf(TimeoutException.class);
             apply(new Command.EndTransaction(nowMs, "t", producer, commit));
+            assertThat(index.hasRecordFrom(log, 1, ByteBuffer.wrap(key(1)), deadline()))
+                    .as("for a reader that has seen the transaction open")
+                    .isEqualTo(commit);
             newest.put(1, commit ? 1L : 0L);
             check(index, IntStream.of(1));
         }

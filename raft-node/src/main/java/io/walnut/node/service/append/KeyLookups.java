@@ -180,7 +180,8 @@ public final class KeyLookups {
             writeCount = -1; // a new partition may have the key, so the state must ask for another lookup
         }
         for (LogInfo each : logs) {
-            if (replica.mayHaveUnstableRecord(each, key, deadlineNanos)) {
+            LogInfo now = replica.find(each.id()).orElse(each);
+            if (replica.hasRecordFrom(now, replica.stableOffset(now), key, deadlineNanos)) {
                 throw ServiceException.of(
                         ServiceException.Code.OVERLOADED,
                         "an open Kafka transaction in log '" + each.name()

@@ -226,11 +226,16 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     }
 
     @Override
-    public boolean mayHaveUnstableRecord(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException {
+    public boolean hasRecordFrom(LogInfo log, long offset, ByteBuffer key, long deadlineNanos) throws ServiceException {
         try {
-            return keys.mayHaveUnstableRecord(log.id(), key, deadlineNanos);
+            return keys.hasRecordFrom(log, offset, key, deadlineNanos);
         } catch (IOException e) {
             throw keysUnreadable(log, e);
+        } catch (TimeoutException e) {
+            throw ServiceException.of(
+                    Code.OVERLOADED,
+                    "log '" + log.name() + "' has an open Kafka transaction, and " + e.getMessage()
+                            + "; try again when it has ended");
         }
     }
 

@@ -32,7 +32,7 @@ final class HistoryScan {
     private final long deadlineNanos;
     private final List<Part> parts = new ArrayList<>();
 
-    /** The oldest batch that an open transaction hides, among the partitions whose hidden records may include the key. */
+    /** The oldest batch that an open transaction hides, among the partitions whose hidden records include the key. */
     private KeyMerger.@Nullable Head hidden;
 
     private record Part(LogInfo log, long settledEnd, long end) {}
@@ -49,9 +49,7 @@ final class HistoryScan {
         this.deadlineNanos = deadlineNanos;
         for (LogInfo log : logs) {
             long end = replica.stableOffset(log);
-            if (logs.size() > 1
-                    && end < log.endOffset()
-                    && (replica.mayHaveUnstableRecord(log, key, deadlineNanos) || replica.stableOffset(log) > end)) {
+            if (logs.size() > 1 && end < log.endOffset() && replica.hasRecordFrom(log, end, key, deadlineNanos)) {
                 KeyMerger.Head first = KeyMerger.rank(replica, parts.size(), log, end);
                 hidden = hidden == null || KeyMerger.isBefore(first, hidden) ? first : hidden;
             }

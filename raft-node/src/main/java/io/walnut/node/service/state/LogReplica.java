@@ -91,8 +91,8 @@ public interface LogReplica {
         return firstStored(log, offset).filter(batch -> batch.baseOffset() <= offset);
     }
 
-    /** See {@link KeyIndex#mayHaveUnstableRecord}. */
-    boolean mayHaveUnstableRecord(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException;
+    /** See {@link KeyIndex#hasRecordFrom}. */
+    boolean hasRecordFrom(LogInfo log, long offset, ByteBuffer key, long deadlineNanos) throws ServiceException;
 
     TopicTrims trims();
 
