@@ -96,7 +96,11 @@ public final class ShareGroup implements Activity {
         // partitions.md: "A new partition has [...] the queues of its topic", and so has an undeleted one.
         // Bug: share-group-begins-at-the-start.
         boolean added = record.log.name.matches(".*/[1-9]\\d*")
-                && model.named(Scene.TOPIC + "/0").noneMatch(first -> first.namedIndex == record.log.namedIndex)
+                && model.named(Scene.TOPIC + "/0")
+                        .noneMatch(first -> first.createdIndex == record.log.createdIndex
+                                && record.log
+                                        .deletions()
+                                        .allMatch(index -> first.deletions().anyMatch(index::equals)))
                 && model.topics.hasQueue(record.log, QUEUE);
         check(
                 added || record.visibleIndex > earliestStart.get(record.log),
