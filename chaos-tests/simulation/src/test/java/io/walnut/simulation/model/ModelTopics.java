@@ -191,6 +191,9 @@ public final class ModelTopics {
             }
             for (ModelLog joined : all.subList(number, all.size())) {
                 raise(joined, topic.epoch);
+                if (topic.declared && model.version() >= StateVersion.JOINING_EPOCHS) {
+                    raise(joined, log.writerEpoch);
+                }
                 addCursors(topic, joined);
             }
         }

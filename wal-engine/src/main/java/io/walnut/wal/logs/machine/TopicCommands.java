@@ -241,16 +241,19 @@ final class TopicCommands {
             wakeReaders(log);
             return;
         }
-        if (first.topic().declared()) {
-            equip(first, log, writerEpoch(partitionsOf(first)));
-        } else {
-            equip(first, log, first.topic().writerEpoch());
-        }
+        long epoch = first.topic().declared()
+                ? writerEpoch(partitionsOf(first))
+                : first.topic().writerEpoch();
+        equip(first, log, epoch);
         String name = LogName.parent(log.name());
         int count = LogName.partitionNumber(log.name()) + 1;
         for (LogState next; count < LogSeries.MAX_LOGS && (next = state.log(name + "/" + count)) != null; count++) {
             addCursors(first, next);
-            raise(next, first.topic().writerEpoch());
+            raise(
+                    next,
+                    state.version() >= StateVersion.JOINING_EPOCHS
+                            ? epoch
+                            : first.topic().writerEpoch());
             state.keys.writes.forget(); // the joining log's earlier writes were not recorded for the topic
         }
         if (first.equals(log)) {
