@@ -356,7 +356,7 @@ public final class KeyIndex implements AutoCloseable {
 
     /**
      * Returns whether a key has a record between an offset and the described end, also where an open transaction hides it from readers. Reads
-     * all of those records. Returns true for a log that is deleted meanwhile.
+     * all of those records.
      */
     public boolean hasRecordFrom(LogInfo log, long offset, ByteBuffer key, long deadlineNanos)
             throws IOException, TimeoutException {
@@ -366,14 +366,10 @@ public final class KeyIndex implements AutoCloseable {
             found[0] = key.equals(record.key());
             return !found[0] && environment.nanoTime() - deadlineNanos < 0;
         };
-        try {
-            if (new RecordScan(pages, log.id()).visit(offset, end, goesOn) < end && !found[0]) {
-                throw new TimeoutException("there is no time left to read the records that it hides");
-            }
-            return found[0];
-        } catch (LogDeletedException e) {
-            return true;
+        if (new RecordScan(pages, log.id()).visit(offset, end, goesOn) < end && !found[0]) {
+            throw new TimeoutException("there is no time left to read the records that it hides");
         }
+        return found[0];
     }
 
     @Override

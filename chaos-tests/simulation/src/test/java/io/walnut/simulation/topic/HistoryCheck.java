@@ -102,7 +102,10 @@ final class HistoryCheck {
      */
     private boolean isHeldBack(ModelRecord record, List<ModelLog> partitions, List<ModelRecord> all) {
         return partitions.stream()
-                .filter(log -> all.stream().anyMatch(other -> other.log.equals(log) && other.visibleIndex > beganIndex))
+                .filter(log -> all.stream()
+                        .anyMatch(other -> other.log.equals(log)
+                                && other.visibleIndex > beganIndex
+                                && other.removedIndex > beganIndex))
                 .flatMap(log -> log.records.values().stream())
                 .anyMatch(other -> other.visibleIndex > beganIndex
                         && other.removedIndex > beganIndex

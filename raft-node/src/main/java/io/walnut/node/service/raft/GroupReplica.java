@@ -9,6 +9,7 @@ import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftMember;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.ArchiveUnavailableException;
+import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
@@ -229,6 +230,8 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     public boolean hasRecordFrom(LogInfo log, long offset, ByteBuffer key, long deadlineNanos) throws ServiceException {
         try {
             return keys.hasRecordFrom(log, offset, key, deadlineNanos);
+        } catch (LogDeletedException e) {
+            throw ServiceException.unavailable("log '" + log.name() + "' was deleted during the search; try again");
         } catch (IOException e) {
             throw keysUnreadable(log, e);
         } catch (TimeoutException e) {

@@ -5,6 +5,7 @@ import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.log.TopicPosition;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.topic.TopicRouter;
+import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.KeyHash;
 import java.nio.ByteBuffer;
@@ -50,8 +51,12 @@ final class HistoryScan {
         for (LogInfo log : logs) {
             long end = replica.stableOffset(log);
             if (logs.size() > 1 && end < log.endOffset() && replica.hasRecordFrom(log, end, key, deadlineNanos)) {
-                KeyMerger.Head first = KeyMerger.rank(replica, parts.size(), log, end);
-                hidden = hidden == null || KeyMerger.isBefore(first, hidden) ? first : hidden;
+                // An abort may have removed the batch at that offset meanwhile.
+                BatchLocation batch = replica.firstStored(log, end).orElse(null);
+                if (batch != null) {
+                    KeyMerger.Head first = KeyMerger.rank(parts.size(), batch);
+                    hidden = hidden == null || KeyMerger.isBefore(first, hidden) ? first : hidden;
+                }
             }
             parts.add(new Part(log, logs.size() == 1 ? end : firstLook.getOrDefault(log.id(), 0L), end));
         }
