@@ -93,17 +93,10 @@ public final class ShareGroup implements Activity {
     }
 
     void delivered(ModelRecord record) {
-        // partitions.md: "A new partition has [...] the queues of its topic", and so has an undeleted one.
+        // partitions.md: if a log joins a topic, the queues that it lacks "begin at its first record".
         // Bug: share-group-begins-at-the-start.
-        boolean added = record.log.name.matches(".*/[1-9]\\d*")
-                && model.named(Scene.TOPIC + "/0")
-                        .noneMatch(first -> first.createdIndex == record.log.createdIndex
-                                && record.log
-                                        .deletions()
-                                        .allMatch(index -> first.deletions().anyMatch(index::equals)))
-                && model.topics.hasQueue(record.log, QUEUE);
         check(
-                added || record.visibleIndex > earliestStart.get(record.log),
+                record.log.inheritedQueues.contains(QUEUE) || record.visibleIndex > earliestStart.get(record.log),
                 "a share group begins at the end",
                 record::toString);
     }

@@ -6,10 +6,12 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import java.time.Duration;
 import java.util.EnumMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -34,6 +36,9 @@ public final class ModelLog {
 
     /** The last entry after which the log did not find keys, or -1. */
     public long withoutKeysIndex = -1;
+
+    /** The queues that it got from its topic when it joined. */
+    public final Set<String> inheritedQueues = new HashSet<>();
 
     /** The last entry that has raised the writer epoch, or -1. */
     public long fencedIndex = -1;

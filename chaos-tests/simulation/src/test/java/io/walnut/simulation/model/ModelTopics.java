@@ -252,6 +252,7 @@ public final class ModelTopics {
         topic.queues.forEach((queue, settings) -> {
             if (!model.queues.of(log).contains(queue)) {
                 model.queues.configure(new QueueRequest.Configure(log.id, queue, settings, 0));
+                log.inheritedQueues.add(queue);
             }
         });
     }

@@ -216,6 +216,12 @@ public final class EventStore implements Activity {
                 () -> again + ", expected " + expected);
     }
 
+    private static boolean hasRemovedRecords(ModelLog log) {
+        return log.start > 0
+                || log.records.values().stream()
+                        .anyMatch(record -> !record.isLive() && record.removal != ModelRecord.Removal.ABORTED);
+    }
+
     private boolean isTrimmed(Start start) {
         return start instanceof Start.After(String log, long offset)
                 && model.find(log).filter(found -> offset < found.start).isPresent();
@@ -237,6 +243,7 @@ public final class EventStore implements Activity {
             throws InterruptedException {
         var expected = new HistoryCheck(model, name, key);
         long index = model.index();
+        List<ModelLog> before = model.logsOf(name);
         List<KeyMap.Found> found = new ArrayList<>();
         user.say("reads the history of " + key + " in " + name + " from " + first + (backwards ? ", backwards" : ""));
         for (Start start = first; ; ) {
@@ -261,6 +268,12 @@ public final class EventStore implements Activity {
                         "each error has a reason",
                         () -> reply + ", expected " + error);
             }
+            check(
+                    reply.code() != Code.OFFSET_TRIMMED
+                            || Stream.concat(before.stream(), model.logsOf(name).stream())
+                                    .anyMatch(EventStore::hasRemovedRecords),
+                    "each error has a reason",
+                    reply::toString);
             if (!reply.ok()) {
                 check(!scene.calm || reply.isFinal(), "old clients work after a quiet week", reply::toString);
                 return Optional.empty();

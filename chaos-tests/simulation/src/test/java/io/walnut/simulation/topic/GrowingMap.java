@@ -598,7 +598,7 @@ public final class GrowingMap implements Activity {
     private boolean mayLackEpoch(ModelLog log, Fence known) {
         boolean returned = log.namedIndex > log.createdIndex;
         boolean grown = !returned && scene.group.command(log.createdIndex) instanceof Command.GrowSeries;
-        return Math.min(log.createdIndex, known.index) < model.storedTopicsIndex
+        return Math.min(log.namedIndex, known.index) < model.storedTopicsIndex
                 || (model.topics.epoch(log) < known.epoch
                         && ((returned && model.version() < StateVersion.JOINING_EPOCHS)
                                 || (!grown && !topic.isDeclared())));
