@@ -4,8 +4,10 @@ import com.google.common.base.Ascii;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.record.BatchWriter;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 
 /** The life of a record, in indexes of the Raft log. The model never forgets one. */
 public final class ModelRecord {
@@ -41,6 +43,9 @@ public final class ModelRecord {
 
     /** The records of its entry that a history has shown after it, each with the index at that time. */
     public final Map<ModelRecord, Long> shownBefore = new HashMap<>();
+
+    /** Those of {@link #shownBefore} that may change places with it when one of the two is archived. */
+    public final Set<ModelRecord> mayChangePlaces = new HashSet<>();
 
     long compactedMs;
 

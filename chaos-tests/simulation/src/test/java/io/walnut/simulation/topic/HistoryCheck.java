@@ -59,12 +59,16 @@ final class HistoryCheck {
                                     || wasShownBefore(record, earlier)),
                     RULE,
                     () -> record + " follows " + got);
-            got.stream()
-                    .filter(earlier -> earlier.appendedIndex == record.appendedIndex
-                            && (model.version() >= StateVersion.ARCHIVED_SLOTS
-                                    || Math.max(earlier.log.withoutKeysIndex, record.log.withoutKeysIndex)
-                                            < record.appendedIndex))
-                    .forEach(earlier -> earlier.shownBefore.put(record, beganIndex));
+            for (ModelRecord earlier : got) {
+                if (earlier.appendedIndex == record.appendedIndex) {
+                    earlier.shownBefore.put(record, beganIndex);
+                    if (model.version() < StateVersion.ARCHIVED_SLOTS
+                            && Math.max(earlier.log.withoutKeysIndex, record.log.withoutKeysIndex)
+                                    >= record.appendedIndex) {
+                        earlier.mayChangePlaces.add(record);
+                    }
+                }
+            }
             got.add(record);
         }
         for (ModelRecord record : all) {
@@ -84,11 +88,11 @@ final class HistoryCheck {
 
     /**
      * A history keeps the order that it has once shown, for as long as the keys stay indexed. upgrades.md: before version 6, records "can
-     * change places" if the index is switched on after their append. Bug: history-goes-by-partition.
+     * change places" in the archive if the index is switched on after their append. Bug: history-goes-by-partition.
      */
     private static boolean wasShownBefore(ModelRecord one, ModelRecord other) {
-        return one.shownBefore.getOrDefault(other, -1L)
-                > Math.max(one.log.withoutKeysIndex, other.log.withoutKeysIndex);
+        return one.shownBefore.getOrDefault(other, -1L) > Math.max(one.log.withoutKeysIndex, other.log.withoutKeysIndex)
+                && !(one.mayChangePlaces.contains(other) && (one.isArchived() || other.isArchived()));
     }
 
     /** Within one entry, only the records of one partition have an order that the model knows. */

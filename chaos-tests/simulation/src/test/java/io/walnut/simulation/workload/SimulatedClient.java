@@ -101,10 +101,15 @@ public final class SimulatedClient implements CallContext.Source {
 
     /** Sends a change, mostly to the leader, and repeats it after a retryable error. */
     public <T> T call(int attempts, Reasons reasons, Request<T> request) throws ServiceException, InterruptedException {
+        return call(attempts, reasons, true, request);
+    }
+
+    private <T> T call(int attempts, Reasons reasons, boolean changes, Request<T> request)
+            throws ServiceException, InterruptedException {
         inDoubt = false;
         for (int attempt = 1; ; attempt++) {
             try {
-                return attempt(reasons, request);
+                return attempt(reasons, changes, request);
             } catch (ServiceException e) {
                 inDoubt |= e.mayHaveBeenApplied();
                 if (attempt == attempts || !e.isRetryable()) {
@@ -124,21 +129,22 @@ public final class SimulatedClient implements CallContext.Source {
         return call(scene.reasons(), request);
     }
 
-    private <T> T attempt(Reasons reasons, Request<T> request) throws ServiceException, InterruptedException {
+    private <T> T attempt(Reasons reasons, boolean changes, Request<T> request)
+            throws ServiceException, InterruptedException {
         RandomGenerator random = scene.scheduler.random();
         SimulatedNode node = scene.group
                 .leader()
                 .filter(_ -> scene.calm || random.nextInt(8) > 0)
                 .orElse(anyNode(random));
         if (random.nextDouble() >= scene.lossRate) {
-            return callAt(node, reasons, true, request);
+            return callAt(node, reasons, changes, request);
         }
         if (random.nextBoolean()) {
-            var _ = send(node, reasons, true, request);
+            var _ = send(node, reasons, changes, request);
         } else {
             scene.holdBack(() -> {
                 scene.scheduler.say("A late request of " + name + " reaches " + node.id + ".");
-                var _ = send(node, reasons, true, request);
+                var _ = send(node, reasons, changes, request);
             });
         }
         say("gets no answer from " + node.id);
@@ -208,7 +214,9 @@ public final class SimulatedClient implements CallContext.Source {
 
     public LogInfo describe(String log) throws ServiceException, InterruptedException {
         return call(
+                4,
                 scene.reasons().log(log),
+                false,
                 (node, call) -> node.service().logs().find(call, log, Consistency.LINEARIZABLE));
     }
 
