@@ -105,6 +105,8 @@ class OrdersExampleTest {
     }
 
     private Result chaos(String faults, double minutes, int killEvery) throws Exception {
+        // The gate ends a build that stays silent for longer than one run can take.
+        System.out.println("running the example for " + minutes + " minutes, with the faults: " + faults);
         return run(
                 PG_VIRTUALENV,
                 "-t",
@@ -121,6 +123,11 @@ class OrdersExampleTest {
                 new ProcessBuilder(Stream.of(arguments).map(Object::toString).toList());
         command.environment().put("JAVA_HOME", System.getProperty("java.home"));
         command.environment().put("PATH", System.getProperty("maven.home") + "/bin:" + System.getenv("PATH"));
+        // Five JVMs share few processors. With their optimizing compilers, the service could be killed before it has
+        // started.
+        for (String variable : List.of("WALNUT_JAVA_OPTS", "WALNUT_CLIENT_JAVA_OPTS", "WALNUT_NODE_JAVA_OPTS")) {
+            command.environment().put(variable, "-XX:TieredStopAtLevel=1");
+        }
         try (var socket = new ServerSocket(0)) {
             command.environment().put("SERVER_PORT", "" + socket.getLocalPort());
         }
