@@ -40,10 +40,10 @@ public final class KeyIndex implements AutoCloseable {
     private static final Duration RETRY_PAUSE = Duration.ofMillis(10);
     private static final Duration STOP_TIME = Duration.ofSeconds(2);
 
-    /** The cache has space for this many full tails. */
-    private static final int CACHED_TAILS = 4;
+    /** The cache has space for this many full tails, or for all of a topic with 1,000 partitions, which one get searches. */
+    private static final int CACHED_TAILS = 9;
     /** An empty tail takes as much memory as this many keys. */
-    private static final int TAIL_OVERHEAD_KEYS = 3;
+    private static final int TAIL_OVERHEAD_KEYS = 5;
 
     private final Environment environment;
     private final PageReader pages;
