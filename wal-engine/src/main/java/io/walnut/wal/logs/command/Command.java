@@ -218,6 +218,15 @@ public sealed interface Command {
             return false;
         }
 
+        static boolean needVersions(List<AppendItem> items) {
+            for (AppendItem item : items) {
+                if (item.keys.isExtended()) {
+                    return true;
+                }
+            }
+            return false;
+        }
+
         static boolean needTopics(List<AppendItem> items) {
             return items.stream().anyMatch(item -> item.keys.topic() != null);
         }
@@ -367,13 +376,19 @@ public sealed interface Command {
      *
      * @param keepDeletesMs the setting by which it has chosen; the command is rejected if that has changed since
      * @param lagMs the compaction lag by which it has chosen; the command is rejected if that has been raised since
+     * @param forgottenEnd the offset after the last removed record that was the newest of its key, or 0 if there is none
      */
-    record Compact(long logId, long keepDeletesMs, long lagMs, Compaction compaction) implements Command {
+    record Compact(long logId, long keepDeletesMs, long lagMs, Compaction compaction, long forgottenEnd)
+            implements Command {
         /** The value of {@code lagMs} for a state whose version cannot check the lag. */
         public static final long ANY_LAG = Long.MAX_VALUE;
 
         public Compact(long logId, long keepDeletesMs, Compaction compaction) {
             this(logId, keepDeletesMs, ANY_LAG, compaction);
+        }
+
+        public Compact(long logId, long keepDeletesMs, long lagMs, Compaction compaction) {
+            this(logId, keepDeletesMs, lagMs, compaction, 0);
         }
     }
 
@@ -734,6 +749,9 @@ public sealed interface Command {
             case MarkBackup _ -> StateVersion.BACKUP_MARKS;
             case TrimSeries _, Supersede _ -> StateVersion.SUPERSEDED_VALUES;
             case Retain retain when retain.hasExactOffsets() -> StateVersion.SUPERSEDED_VALUES;
+            case Compact compact when compact.forgottenEnd() > 0 -> StateVersion.KEY_VERSIONS;
+            case Append append when AppendItem.needVersions(append.items()) -> StateVersion.KEY_VERSIONS;
+            case Transaction transaction when AppendItem.needVersions(transaction.items()) -> StateVersion.KEY_VERSIONS;
             case Append append when AppendItem.needTopics(append.items()) -> StateVersion.STORED_TOPICS;
             case Transaction transaction when AppendItem.needTopics(transaction.items()) -> StateVersion.STORED_TOPICS;
             case Transaction transaction when !transaction.settlements().isEmpty() -> StateVersion.QUEUES;

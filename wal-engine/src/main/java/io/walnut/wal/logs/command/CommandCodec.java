@@ -103,6 +103,7 @@ import java.util.TreeMap;
  *  import state   | 1 | 66 | log id u64 | position i32 | length u32 | length bytes |
  *  import keys    | 1 | 67 | keys i64 | (id 16 bytes | content hash i64 | offset i64 | timestamp i64 | expires i64) ... |
  *  finish restore | 1 | 68 | series | name | single u8 |
+ *  compact        | 1 | 69 | as 47 | forgotten end i64 |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -462,8 +463,12 @@ final class CommandCodec {
         OffsetRanges removed = compaction.removed();
         List<DeleteHolds.Hold> holds = compaction.holds().list();
         int bytes = 8 + 8 + 4 + 16 * removed.size() + 3 * 8;
-        boolean extended = !holds.isEmpty() || compact.lagMs() != Compact.ANY_LAG;
-        ByteBuffer target = (extended ? allocate(47, bytes + 1 + 3 * 8 * holds.size() + 8) : allocate(17, bytes))
+        boolean forgets = compact.forgottenEnd() > 0;
+        boolean extended = forgets || !holds.isEmpty() || compact.lagMs() != Compact.ANY_LAG;
+        int extendedBytes = bytes + 1 + 3 * 8 * holds.size() + 8;
+        ByteBuffer target = (forgets
+                        ? allocate(69, extendedBytes + 8)
+                        : extended ? allocate(47, extendedBytes) : allocate(17, bytes))
                 .putLong(compact.logId())
                 .putLong(compact.keepDeletesMs())
                 .putInt(removed.size());
@@ -478,6 +483,9 @@ final class CommandCodec {
             holds.forEach(hold ->
                     target.putLong(hold.fromOffset()).putLong(hold.toOffset()).putLong(hold.untilMs()));
             target.putLong(compact.lagMs());
+        }
+        if (forgets) {
+            target.putLong(compact.forgottenEnd());
         }
         return target.flip();
     }

@@ -232,6 +232,12 @@ final class CommandDecoder {
                 new Command.ImportState(first, within("the position", bytes.i32(), 0, Integer.MAX_VALUE), bytes.view());
             case 67 -> importedKeys(first, bytes);
             case 68 -> new Command.FinishRestore(series(first, bytes, 1), bytes.string(), flag(bytes));
+            case 69 -> {
+                long keepDeletesMs = bytes.i64();
+                var compaction = new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64(), holds(bytes));
+                yield new Compact(
+                        first, keepDeletesMs, bytes.i64(), compaction, positive("the forgotten end", bytes.i64()));
+            }
             default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };
     }

@@ -3,6 +3,8 @@ package io.walnut.wal.logs.command;
 import io.walnut.wal.logs.Bytes;
 import io.walnut.wal.logs.MalformedException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -12,12 +14,16 @@ import org.jspecify.annotations.Nullable;
  *
  * @param fingerprints the {@link #fingerprint} of each key in the batch, as little-endian i32. Null if the batch may have any key
  * @param topic set if the batch was appended through the name of its topic
+ * @param homeSize a number of partitions with which the batch's log is the home of all its keys, or 0. Needs version 6 of the state
+ * @param versions needs version 6 of the state
  */
 public record KeyChecks(
         @Nullable ByteBuffer fingerprints,
         @Nullable Condition condition,
         @Nullable Idempotency idempotency,
-        @Nullable OfTopic topic) {
+        @Nullable OfTopic topic,
+        int homeSize,
+        @Nullable Versions versions) {
     public static final KeyChecks NONE = new KeyChecks(null, null, null);
 
     /** Used in place of the offset of a key: it has no record, or its newest record deletes it. */
@@ -43,6 +49,22 @@ public record KeyChecks(
     private static final int TOPIC = 16;
     private static final int TOPIC_KEY = 32;
     private static final int TOPIC_EARLIER = 64;
+
+    /** The home size and the number of versions follow. */
+    private static final int EXTENDED = 128;
+
+    private static final int EXTENDED_BYTES = 4 + 1;
+    private static final int VERSIONS_BYTES = 8 + 4 + 8;
+    private static final int VERSION_BYTES = 4 + 1;
+
+    /** Creates checks that version 5 of the state can apply. */
+    public KeyChecks(
+            @Nullable ByteBuffer fingerprints,
+            @Nullable Condition condition,
+            @Nullable Idempotency idempotency,
+            @Nullable OfTopic topic) {
+        this(fingerprints, condition, idempotency, topic, 0, null);
+    }
 
     /** Creates the checks of a batch that was appended through the name of its log. */
     public KeyChecks(
@@ -77,6 +99,30 @@ public record KeyChecks(
     public record Condition(int fingerprint, long expectedOffset, long foundOffset, long writeCount) {}
 
     /**
+     * The outcome of comparing keys with the versions that a batch names. It counts if none of the keys has been written since.
+     *
+     * @param writeCount as in {@link Condition}
+     * @param failed the position in {@code keys} of one that has another version, or {@link #ALL_HOLD}
+     * @param foundOffset that of the value of the failed key, or {@link #ABSENT}
+     */
+    public record Versions(List<VersionedKey> keys, long writeCount, int failed, long foundOffset) {
+        public static final int MAX_KEYS = 100;
+        public static final int ALL_HOLD = -1;
+
+        public Versions {
+            keys = List.copyOf(keys);
+        }
+
+        /** Returns the most that this many versions add to the encoded size. */
+        public static int sizeBytes(int keys) {
+            return keys == 0 ? 0 : EXTENDED_BYTES + VERSIONS_BYTES + keys * VERSION_BYTES;
+        }
+    }
+
+    /** If {@code ofTopic}, the writes to all partitions count, and otherwise those to the log of the batch. */
+    public record VersionedKey(int fingerprint, boolean ofTopic) {}
+
+    /**
      * The batch must not be appended if its idempotency key is in use. {@link FirstAppend} describes the hashes.
      *
      * @param storedEnd the end of {@code Keys.idempotencyLog} before the id was looked up there, or 0 without that log
@@ -95,12 +141,17 @@ public record KeyChecks(
         return (int) crc.getValue();
     }
 
+    /** Also drops the home size. The state is then more cautious, but no less exact. */
     public KeyChecks withoutFingerprints() {
-        return new KeyChecks(null, condition, idempotency, topic);
+        return new KeyChecks(null, condition, idempotency, topic, 0, versions);
+    }
+
+    boolean isExtended() {
+        return homeSize != 0 || versions != null;
     }
 
     public boolean isEmpty() {
-        return fingerprints == null && condition == null && idempotency == null && topic == null;
+        return fingerprints == null && condition == null && idempotency == null && topic == null && !isExtended();
     }
 
     /** Returns the encoded size. */
@@ -113,7 +164,10 @@ public record KeyChecks(
                         + (condition == null ? 0 : CONDITION_BYTES)
                         + (idempotency == null ? 0 : IDEMPOTENCY_BYTES + earlierBytes(idempotency))
                         + (topic == null ? 0 : TOPIC_BYTES)
-                        + (key == null ? 0 : TOPIC_KEY_BYTES + earlierBytes(key.whole));
+                        + (key == null ? 0 : TOPIC_KEY_BYTES + earlierBytes(key.whole))
+                        + (versions != null
+                                ? Versions.sizeBytes(versions.keys.size())
+                                : homeSize != 0 ? EXTENDED_BYTES : 0);
     }
 
     private static int earlierBytes(Idempotency key) {
@@ -126,6 +180,7 @@ public record KeyChecks(
                 | (condition == null ? 0 : CONDITION)
                 | (idempotency == null ? 0 : IDEMPOTENCY | (idempotency.earlier == null ? 0 : EARLIER))
                 | (topic == null ? 0 : TOPIC)
+                | (isExtended() ? EXTENDED : 0)
                 | (key == null ? 0 : TOPIC_KEY | (key.whole.earlier == null ? 0 : TOPIC_EARLIER))));
         if (fingerprints != null) {
             target.putInt(fingerprints.remaining()).put(fingerprints.duplicate());
@@ -146,6 +201,13 @@ public record KeyChecks(
             write(target, key.whole);
             target.putLong(key.placement).put((byte) (key.repeat ? 1 : 0));
         }
+        if (isExtended()) {
+            target.putInt(homeSize).put((byte) (versions == null ? 0 : versions.keys.size()));
+        }
+        if (versions != null) {
+            versions.keys.forEach(each -> target.putInt(each.fingerprint).put((byte) (each.ofTopic ? 1 : 0)));
+            target.putLong(versions.writeCount).putInt(versions.failed).putLong(versions.foundOffset);
+        }
     }
 
     private static void write(ByteBuffer target, Idempotency key) {
@@ -158,7 +220,6 @@ public record KeyChecks(
     static KeyChecks read(Bytes source) throws MalformedException {
         int parts = source.u8();
         if (parts == 0
-                || parts >= 2 * TOPIC_EARLIER
                 || lacks(parts, EARLIER, IDEMPOTENCY)
                 || lacks(parts, TOPIC_KEY, TOPIC | IDEMPOTENCY)
                 || lacks(parts, TOPIC_EARLIER, TOPIC_KEY)) {
@@ -168,11 +229,25 @@ public record KeyChecks(
         if (fingerprints != null && fingerprints.remaining() % Integer.BYTES != 0) {
             throw new MalformedException("append item: " + fingerprints.remaining() + " bytes of fingerprints");
         }
-        return new KeyChecks(
+        var checks = new KeyChecks(
                 fingerprints,
                 (parts & CONDITION) == 0 ? null : new Condition(source.i32(), source.i64(), source.i64(), source.i64()),
                 (parts & IDEMPOTENCY) == 0 ? null : readKey(source, (parts & EARLIER) != 0),
                 (parts & TOPIC) == 0 ? null : readTopic(source, parts));
+        return (parts & EXTENDED) == 0 ? checks : checks.readExtension(source);
+    }
+
+    private KeyChecks readExtension(Bytes source) throws MalformedException {
+        int size = source.i32();
+        List<VersionedKey> keys = new ArrayList<>();
+        for (int left = source.u8(); left > 0; left--) {
+            keys.add(new VersionedKey(source.i32(), CommandDecoder.flag(source)));
+        }
+        if (size < 0 || (size == 0 && keys.isEmpty())) {
+            throw new MalformedException("append item: the home size " + size + " with " + keys.size() + " versions");
+        }
+        Versions found = keys.isEmpty() ? null : new Versions(keys, source.i64(), source.i32(), source.i64());
+        return new KeyChecks(fingerprints, condition, idempotency, topic, size, found);
     }
 
     private static boolean lacks(int parts, int part, int needed) {

@@ -5,6 +5,7 @@ import static io.walnut.wal.logs.Varint.putVarint;
 import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.Bytes;
+import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
@@ -63,7 +64,8 @@ import org.jspecify.annotations.Nullable;
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
  *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
  *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged, 16 queues, 32 topic, 64 superseded,
- *              128 soft-deleted, 256 key scopes, 512 imported state, 1024 indexes keys, 2048 pending marks, 4096 returned, 8192 unusual deletion
+ *              128 soft-deleted, 256 key scopes, 512 imported state, 1024 indexes keys, 2048 pending marks, 4096 returned, 8192 unusual deletion,
+ *              16384 key metadata
  *            | if deleted: since + 1 v
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
@@ -78,6 +80,8 @@ import org.jspecify.annotations.Nullable;
  *            | if an imported state is flagged: length v | a log without batches
  *            | if pending marks are flagged: count v | (trim offset v | partition v | ranges as in the policy) ...
  *            | if returned: offset v | original name u16 + UTF-8
+ *            | if key metadata is flagged: generation v | forgotten LSN v | forgotten end v | home size + 1 v | stray end v | deleted end v
+ *              | switches v | offset v ...
  *  packs     see {@link ImagePacks}
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
@@ -138,7 +142,9 @@ public final class Image {
     /** Reverses the usual {@link Deletion#inTopic}, which is whether the deletion has a number of partitions. */
     static final int UNUSUAL_DELETION = 8192;
 
-    static final int KNOWN_FURTHER_FLAGS = 2 * UNUSUAL_DELETION - 1;
+    static final int KEY_METADATA = 16384;
+
+    static final int KNOWN_FURTHER_FLAGS = 2 * KEY_METADATA - 1;
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -315,6 +321,7 @@ public final class Image {
                 | (log.superseded().size() == 0 ? 0 : SUPERSEDED)
                 | (log.pendingMarks().list().isEmpty() ? 0 : PENDING_MARKS)
                 | (log.returnOffset() == 0 && log.originalName().isEmpty() ? 0 : RETURNED)
+                | (log.keyMetadata().equals(KeyMetadata.NONE) ? 0 : KEY_METADATA)
                 | (log.endWasHidden() ? END_WAS_HIDDEN : 0)
                 | (log.policy().indexKeys() ? INDEX_KEYS : 0)
                 | (log.keyScopes().isEmpty() ? 0 : KEY_SCOPES)
@@ -432,6 +439,22 @@ public final class Image {
         if ((further & RETURNED) != 0) {
             putVarint(out, log.returnOffset());
             putText(out, log.originalName());
+        }
+        if ((further & KEY_METADATA) != 0) {
+            writeKeyMetadata(out, log.keyMetadata());
+        }
+    }
+
+    private static void writeKeyMetadata(DataOutputStream out, KeyMetadata keys) throws IOException {
+        putVarint(out, keys.generation());
+        putVarint(out, keys.forgottenLsn());
+        putVarint(out, keys.forgottenEnd());
+        putVarint(out, keys.homeSize() + 1L);
+        putVarint(out, keys.strayEnd());
+        putVarint(out, keys.deletedEnd());
+        putVarint(out, keys.compactionSwitches().size());
+        for (long offset : keys.compactionSwitches()) {
+            putVarint(out, offset);
         }
     }
 

@@ -11,6 +11,7 @@ import static io.walnut.wal.logs.image.Image.VERSION;
 import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.ImageInput;
+import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
@@ -363,6 +364,16 @@ public final class ImageReader {
             log.setReturnOffset(in.varint());
             log.setOriginalName(new String(in.text(), StandardCharsets.UTF_8));
         }
+        if ((further & Image.KEY_METADATA) != 0) {
+            log.setKeyMetadata(new KeyMetadata(
+                    in.varint(),
+                    in.varint(),
+                    in.varint(),
+                    (int) in.varint() - 1,
+                    in.varint(),
+                    in.varint(),
+                    readSwitches(in)));
+        }
         if ((further & Image.INDEX_KEYS) != 0) {
             log.restorePolicy(log.policy().with(Map.of(LogPolicy.Setting.INDEX_KEYS, 1L)), log.compaction());
         }
@@ -370,6 +381,14 @@ public final class ImageReader {
             log.markEndAsHidden();
         }
         return log;
+    }
+
+    private static List<Long> readSwitches(ImageInput in) throws IOException, MalformedException {
+        List<Long> offsets = new ArrayList<>();
+        for (long left = in.varint(); left != 0; left--) {
+            offsets.add(in.varint());
+        }
+        return offsets;
     }
 
     private static void readRecovery(ImageInput in, LogState log, long further) throws IOException, MalformedException {

@@ -18,11 +18,13 @@ import org.jspecify.annotations.Nullable;
 final class KeyState {
     final RecentKeyWrites writes = new RecentKeyWrites();
     final IdempotencyKeys idempotency;
+    final KeyMetadataUpdates metadata;
     private final LogStateMachine state;
 
     KeyState(LogStateMachine state) {
         this.state = state;
         idempotency = new IdempotencyKeys(state);
+        metadata = new KeyMetadataUpdates(state);
     }
 
     /**
@@ -33,7 +35,8 @@ final class KeyState {
     AppendOutcome check(LogState log, AppendItem item, long nowMs) {
         KeyChecks.Idempotency key = item.keys().idempotency();
         KeyChecks.Condition condition = item.keys().condition();
-        if (key == null && condition == null) {
+        KeyChecks.Versions versions = item.keys().versions();
+        if (key == null && condition == null && versions == null) {
             return null;
         }
         AppendOutcome other = log.check(item, state.version());
@@ -45,10 +48,14 @@ final class KeyState {
         if (topic != null && topic.key() != null) {
             outcome = idempotency.checkTopic(log, topic.key(), outcome, nowMs);
         }
-        if (outcome != null || other != null || condition == null) {
+        if (outcome != null || other != null) {
             return outcome;
         }
-        LogState first = topic == null ? null : state.topics().firstOf(log);
+        LogState first = state.topics().firstOf(log);
+        outcome = versions == null ? null : writes.check(log, versions, first == null ? 0 : scopeOf(first));
+        if (outcome != null || condition == null) {
+            return outcome;
+        }
         return topic == null || first == null
                 ? writes.check(log, condition, log.id, log, false)
                 : writes.check(
@@ -56,6 +63,7 @@ final class KeyState {
     }
 
     void appended(LogState log, AppendItem item, Result.Appended outcome) {
+        metadata.appended(log, item.keys().homeSize(), outcome);
         if (writes.records(log)) {
             LogState first = state.topics().firstOf(log);
             writes.appended(item, first == null ? new long[] {log.id} : new long[] {log.id, scopeOf(first)});
@@ -74,6 +82,12 @@ final class KeyState {
                 || changes.containsKey(LogPolicy.Setting.INDEX_KEYS)) {
             writes.forget();
         }
+    }
+
+    /** Called when a log has joined or left the topic of this log, or when this log has got a name. */
+    void regrouped(LogState first) {
+        metadata.endVersions(first);
+        writes.forget();
     }
 
     void checkInvariants(Violations violations) {

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.KeyChecks;
@@ -41,6 +42,18 @@ public final class Keys {
      */
     public List<FirstAppend> firstAppendsToStore(long endOffset, int limit) {
         return state.keys.idempotency.toStore(endOffset, limit);
+    }
+
+    /** Returns none if the log does not exist. */
+    public KeyMetadata metadata(long logId) {
+        LogState log = state.byId.get(logId);
+        return log == null ? KeyMetadata.NONE : log.keyMetadata();
+    }
+
+    /** Returns whether a log was compacted by key when it got the record at an offset. */
+    public boolean wasCompactedAt(long logId, long offset) {
+        LogState log = state.byId.get(logId);
+        return log != null && log.wasCompactedAt(offset);
     }
 
     /** Returns whether a command has said that a record in another partition has replaced the value at an offset. */

@@ -457,7 +457,7 @@ public final class LogStateMachine {
                 configure.name(),
                 configure.logId(),
                 log -> conflict(log, configure.changes()).orElseGet(() -> {
-                    log.configure(configure.changes());
+                    keys.metadata.configure(log, configure.changes());
                     return done(log);
                 }));
     }
@@ -520,7 +520,7 @@ public final class LogStateMachine {
     }
 
     private void expire(LogState log, long nowMs, long beforeOffset) {
-        removeBefore(log, beforeOffset);
+        trimBefore(log, beforeOffset);
         if (log.dueToBeSealed(nowMs, rewinds)) {
             log.seal();
         }
@@ -535,6 +535,9 @@ public final class LogStateMachine {
                 || log.policy().keepDeletesMs() != compact.keepDeletesMs()
                 || log.policy().minCompactionLagMs() > compact.lagMs()) {
             return rejected(Reason.MALFORMED, "log '" + log.name() + "' was altered meanwhile; compact it again");
+        }
+        if (compact.forgottenEnd() > 0) {
+            keys.metadata.forgetting(log, compact.forgottenEnd());
         }
         afterRemoval(log, log.compact(compact.compaction(), this::dropped));
         return done(log);
@@ -566,8 +569,15 @@ public final class LogStateMachine {
         if (beforeOffset < 0 || beforeOffset > log.info().endOffset()) {
             return beyondEnd("cannot trim log '" + log.name() + "' before offset " + beforeOffset, log);
         }
-        removeBefore(log, beforeOffset);
+        trimBefore(log, beforeOffset);
         return done(log);
+    }
+
+    private void trimBefore(LogState log, long offset) {
+        if (offset > log.startOffset()) {
+            keys.metadata.forgetting(log, 0);
+        }
+        removeBefore(log, offset);
     }
 
     Result deleteAlone(LogState log) {

@@ -98,7 +98,10 @@ record Publishing(LogStateMachine state) {
             logs.reversed()
                     .forEach(state.byName::put); // a concurrent reader that finds the first log finds all of them
         }
-        state.keys.writes.forget();
+        if (partitions == 0 && !name.equals(formerName)) {
+            state.keys.metadata.moved(first);
+        }
+        state.keys.regrouped(Objects.requireNonNullElse(state.topics().firstOf(first), first));
         state.namesChanged(logs.size());
     }
 }

@@ -45,16 +45,12 @@ final class RecentKeyWrites {
     @Nullable
     AppendOutcome check(
             LogState log, KeyChecks.Condition condition, long scope, @Nullable LogState holder, boolean elsewhere) {
-        if (ring.length == 0) {
-            ring = new int[CAPACITY];
-            forget();
-        }
+        begin();
         long found = condition.foundOffset();
         if (!log.policy().findsKeys()
-                || mayHaveWritten(scope, condition)
+                || mayHaveWritten(scope, condition.fingerprint(), condition.writeCount())
                 || (found != KeyChecks.ABSENT && (holder == null || !holder.hasRecord(found)))) {
-            return log.notAppended(
-                    Reason.STALE_LOOKUP, "log '" + log.name() + "' changed while the key was looked up", 0);
+            return stale(log);
         }
         if (elsewhere && found == condition.expectedOffset() && holder != null) {
             return log.notAppended(
@@ -72,18 +68,54 @@ final class RecentKeyWrites {
                         found);
     }
 
+    /**
+     * Returns the refusal of a batch with these versions, or null if they hold.
+     *
+     * @param topicScope identifies the topic of the log, or is 0 if it has none
+     */
+    @Nullable
+    AppendOutcome check(LogState log, KeyChecks.Versions versions, long topicScope) {
+        begin();
+        for (KeyChecks.VersionedKey key : versions.keys()) {
+            long scope = key.ofTopic() ? topicScope : log.id;
+            if (scope == 0 || mayHaveWritten(scope, key.fingerprint(), versions.writeCount())) {
+                return stale(log);
+            }
+        }
+        if (versions.failed() == KeyChecks.Versions.ALL_HOLD) {
+            return null;
+        }
+        return log.notAppended(
+                Reason.KEY_MISMATCH,
+                (versions.keys().size() == 1 ? "the key" : "the key of condition " + (versions.failed() + 1))
+                        + " is " + describe(versions.foundOffset())
+                        + ", and no longer has the version that the append to '" + log.name() + "' names",
+                versions.foundOffset());
+    }
+
+    private void begin() {
+        if (ring.length == 0) {
+            ring = new int[CAPACITY];
+            forget();
+        }
+    }
+
+    private static AppendOutcome stale(LogState log) {
+        return log.notAppended(Reason.STALE_LOOKUP, "log '" + log.name() + "' changed while the key was looked up", 0);
+    }
+
     private static String describe(long offset) {
         return offset == KeyChecks.ABSENT ? "absent" : "at offset " + offset;
     }
 
-    private boolean mayHaveWritten(long scope, KeyChecks.Condition condition) {
+    private boolean mayHaveWritten(long scope, int fingerprint, long writeCount) {
         long end = count;
-        if (condition.writeCount() < end - size || condition.writeCount() > end) {
+        if (writeCount < end - size || writeCount > end) {
             return true;
         }
-        int key = inScope(scope, condition.fingerprint());
+        int key = inScope(scope, fingerprint);
         int anyKey = inScope(scope, ANY_KEY);
-        for (long number = condition.writeCount(); number < end; number++) {
+        for (long number = writeCount; number < end; number++) {
             int written = ring[slot(number)];
             if (written == key || written == anyKey) {
                 return true;

@@ -103,6 +103,7 @@ record RestoreCommands(LogStateMachine state) {
                         log.adopt(
                                 sources.get(number),
                                 timeMs -> Math.clamp(state.storedTime(timeMs), 0, state.lastTimestampMs()));
+                        log.limitTo(state.version());
                         log.setKeyScopes(Stream.concat(log.keyScopes().stream(), Stream.of(logs.getFirst().id))
                                 .toList());
                     }

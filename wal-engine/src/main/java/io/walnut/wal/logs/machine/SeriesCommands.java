@@ -106,7 +106,7 @@ final class SeriesCommands {
                     return conflict.get();
                 }
             }
-            logs.forEach(log -> forChange(log).configure(configure.changes()));
+            logs.forEach(log -> state.keys.metadata.configure(forChange(log), configure.changes()));
             if (configure.series().count() > 0 && state.topics().areStored()) {
                 topics.store(logs.getFirst(), logs.getFirst().topic().withSettings(configure.changes()));
             }

@@ -260,6 +260,9 @@ final class TopicCommands {
             log.setTopic(log.topic().withPartitions(count));
             state.publish(log);
         } else {
+            if (count > LogName.partitionNumber(log.name()) + 1) {
+                state.keys.metadata.endVersions(first);
+            }
             state.publish(log);
             store(first, first.topic().withPartitions(count));
         }
@@ -358,13 +361,15 @@ final class TopicCommands {
         LogState first = topics.firstOf(log);
         if (first != null && !first.equals(log)) {
             store(first, first.topic().withPartitions(LogName.partitionNumber(log.name())));
-            state.keys.writes.forget();
+            state.keys.metadata.partitionDeleted(first, log);
+            state.keys.regrouped(first);
         }
     }
 
     Result declare(List<LogState> partitions, boolean declared) {
         LogState first = partitions.getFirst();
         if (declared != first.topic().declared()) {
+            state.keys.metadata.endVersions(first);
             store(
                     first,
                     first.topic()

@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.state;
 
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
@@ -80,6 +81,7 @@ public final class LogState extends BatchIndex {
         Extents archived = Extents.NONE;
         OffsetRanges superseded = OffsetRanges.NONE;
         PendingMarks pendingMarks = PendingMarks.NONE;
+        KeyMetadata keys = KeyMetadata.NONE;
         long writerEpoch;
         long deletedMs;
         long returnOffset;
@@ -108,6 +110,7 @@ public final class LogState extends BatchIndex {
             own.archived = archived;
             own.superseded = superseded;
             own.pendingMarks = pendingMarks;
+            own.keys = keys;
             own.writerEpoch = writerEpoch;
             own.deletedMs = deletedMs;
             own.returnOffset = returnOffset;
@@ -642,6 +645,7 @@ public final class LogState extends BatchIndex {
         own.deletedMs = 0;
         own.returnOffset = 0;
         own.originalName = "";
+        own.keys = own.keys.withGeneration(0).withForgotten(0, 0); // the LSNs are those of the source
         own.transactions = null;
         own.cursors.changeQueues(queue -> queue.forget(own.compaction.removed()));
         own.cursors.endLeases();
@@ -866,6 +870,28 @@ public final class LogState extends BatchIndex {
 
     public synchronized void supersede(OffsetRanges offsets) {
         extras().superseded = superseded().union(offsets.within(startOffset(), endOffset()));
+    }
+
+    public synchronized KeyMetadata keyMetadata() {
+        return extras == null ? KeyMetadata.NONE : extras.keys;
+    }
+
+    public synchronized void setKeyMetadata(KeyMetadata keys) {
+        if (!keys.equals(keyMetadata())) {
+            extras().keys = keys;
+        }
+    }
+
+    /** Returns whether the log was compacted by key when it got the record at an offset. */
+    public synchronized boolean wasCompactedAt(long offset) {
+        return policy().compactByKey() != keyMetadata().isSwitchedSince(offset);
+    }
+
+    /** Drops what a state of this version cannot store. For the copy of a log in a restore. */
+    public synchronized void limitTo(int stateVersion) {
+        if (stateVersion < StateVersion.KEY_VERSIONS) {
+            setKeyMetadata(KeyMetadata.NONE);
+        }
     }
 
     public synchronized PendingMarks pendingMarks() {

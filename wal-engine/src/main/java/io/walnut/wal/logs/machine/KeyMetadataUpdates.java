@@ -1,0 +1,85 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.KeyMetadata;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.state.LogState;
+import java.util.Map;
+import java.util.function.UnaryOperator;
+
+/** Keeps the {@link KeyMetadata} of each log in step with the commands. Used by the applying thread. */
+record KeyMetadataUpdates(LogStateMachine state) {
+    /** @param homeSize see {@code KeyChecks} */
+    void appended(LogState log, int homeSize, Result.Appended batch) {
+        if (!tracks(log)) {
+            return;
+        }
+        LogState first = state.topics().firstOf(log);
+        KeyMetadata keys = log.keyMetadata();
+        int size = first == null ? 1 : first.topic().partitions();
+        if (first != null && size > 1) {
+            long end = homeSize == size ? keys.strayEnd(first.topic(), batch.firstOffset()) : batch.nextOffset();
+            log.setKeyMetadata(keys.withStrays(size, end));
+        } else if (keys.homeSize() != KeyMetadata.NEVER_JUDGED) {
+            log.setKeyMetadata(keys.withStrays(KeyMetadata.ALL_STRAY, 0));
+        }
+    }
+
+    /**
+     * Called before a trim or a compaction removes records that may be the newest of their keys.
+     *
+     * @param end the offset after the last of them, or 0 for a trim
+     */
+    void forgetting(LogState log, long end) {
+        update(log, keys -> keys.withForgotten(state.begunLsn(), end));
+    }
+
+    /** Changes the settings of an existing log. */
+    void configure(LogState log, Map<LogPolicy.Setting, Long> changes) {
+        LogPolicy before = log.policy();
+        LogPolicy after = before.with(changes);
+        synchronized (log) {
+            log.configure(changes);
+            if (state.version() >= StateVersion.KEY_VERSIONS
+                    && before.compactByKey() != after.compactByKey()
+                    && log.startOffset() < log.endOffset()) {
+                log.setKeyMetadata(log.keyMetadata().withSwitchAt(log.endOffset()));
+            }
+        }
+        if (!before.findsKeys() && after.findsKeys()) { // records may have come and gone unnoticed
+            moved(log);
+            endVersions(log);
+            LogState first = state.topics().firstOf(log);
+            if (first != null) {
+                endVersions(first);
+            }
+        }
+    }
+
+    /** Called when a log may have got another number. Its keys may then belong anywhere. */
+    void moved(LogState log) {
+        if (log.endOffset() > 0) {
+            update(log, keys -> keys.withStrays(KeyMetadata.ALL_STRAY, 0));
+        }
+    }
+
+    void partitionDeleted(LogState first, LogState partition) {
+        update(first, keys -> keys.withDeletedEnd(partition.endOffset()));
+    }
+
+    void endVersions(LogState log) {
+        update(log, keys -> keys.withGeneration(state.begunLsn()));
+    }
+
+    private void update(LogState log, UnaryOperator<KeyMetadata> change) {
+        if (tracks(log)) {
+            state.byId.beforeChange(log);
+            log.setKeyMetadata(change.apply(log.keyMetadata()));
+        }
+    }
+
+    private boolean tracks(LogState log) {
+        return state.version() >= StateVersion.KEY_VERSIONS && log.policy().findsKeys();
+    }
+}
