@@ -42,6 +42,9 @@ final class AppendMessages {
         if (!request.getLog().isEmpty()) {
             return request.getLog();
         }
+        if (!request.getVersionedLog().isEmpty()) {
+            return request.getVersionedLog();
+        }
         return request.getGuardedLog().isEmpty() ? request.getKeyedLog() : request.getGuardedLog();
     }
 
@@ -55,7 +58,8 @@ final class AppendMessages {
                 condition.hasOffset() ? offset : KeyChecks.ABSENT,
                 false,
                 condition.getLog().isEmpty() ? null : condition.getLog(),
-                request.hasTopicPart() ? part(request.getTopicPart()) : null);
+                request.hasTopicPart() ? part(request.getTopicPart()) : null,
+                request.getKeyVersionsList());
     }
 
     private static NewBatch.TopicPart part(TopicPart part) {

@@ -17,6 +17,7 @@ import io.walnut.node.service.log.LogOperations;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.state.CreatedLog;
+import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.protocol.v1.AlterLogRequest;
 import io.walnut.protocol.v1.AlterLogResponse;
 import io.walnut.protocol.v1.AppendAllRequest;
@@ -161,14 +162,15 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
     @Override
     public void get(GetRequest request, StreamObserver<GetResponse> client) {
         errors.answer(client, () -> {
-            GetResponse.Builder answer = GetResponse.newBuilder();
-            service.reads()
+            TopicRouter.Versioned newest = service.reads()
                     .get(
                             CallContexts.current(),
                             new TopicName(request.getLog(), request.getPartitionsFirst(), Command.ANY_LOG),
                             request.getKey().asReadOnlyByteBuffer(),
                             ReadStream.consistency(request.getConsistency()),
-                            ReadStream.freshness(request.getFreshness()))
+                            ReadStream.freshness(request.getFreshness()));
+            GetResponse.Builder answer = GetResponse.newBuilder().setKeyVersion(newest.version());
+            newest.found()
                     .ifPresent(found -> answer.setRecord(PageMessage.copyOf(found.record()))
                             .setPartitionLog(found.log().equals(request.getLog()) ? "" : found.log()));
             return answer.build();

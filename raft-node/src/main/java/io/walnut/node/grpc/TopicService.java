@@ -270,6 +270,7 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
             var response = ReadHistoryResponse.newBuilder()
                     .setPosition(page.position().toString())
                     .setAtEnd(page.atEnd())
+                    .setKeyVersion(page.version())
                     .setSealed(page.sealed());
             page.records()
                     .forEach(found -> response.addRecordsBuilder()

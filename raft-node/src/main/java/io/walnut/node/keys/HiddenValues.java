@@ -1,11 +1,13 @@
 package io.walnut.node.keys;
 
 import com.google.common.base.Throwables;
+import com.google.common.collect.Maps;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.node.task.Environment;
+import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.KeyChecks;
@@ -90,7 +92,8 @@ public final class HiddenValues {
     }
 
     /**
-     * Returns the offsets of the values that the candidates hide, by the ids of their logs. Includes those of open transactions.
+     * Returns the offsets of the values that the candidates hide, by the ids of their logs. Includes those of open transactions. In a log that
+     * keeps its history, the newest older record of a key counts, even if it is a delete or has successors there.
      *
      * @param candidates at most one for each key
      */
@@ -102,23 +105,67 @@ public final class HiddenValues {
         for (Search search : searches(state, logId, candidates)) {
             long otherId = search.other.id();
             SortedSet<Long> offsets = new TreeSet<>();
+            boolean history = state.logs().policy(otherId).keepsHistory();
             long stable = state.transactions().stableOffset(otherId).orElse(search.other.endOffset());
             long _ = new RecordScan(pages, otherId).visit(stable, search.other.endOffset(), (offset, record, _) -> {
                 ByteBuffer key = record.key();
-                Candidate own = key == null || record.deletes() ? null : byKey.get(key);
-                if (own != null && isAfter(logId, own, WriteOrder.of(pages, otherId, offset, true))) {
+                Candidate own = key == null || (record.deletes() && !history) ? null : byKey.get(key);
+                if (own != null && isAfter(logId, own, WriteOrder.of(pages, otherId, offset, !record.deletes()))) {
                     offsets.add(offset);
                 }
                 return true;
             });
-            eachOlderValue(
-                    logId,
-                    search,
-                    byNewestOffsetDespiteLosses(search, byKey, stable),
-                    (_, offset) -> offsets.add(offset));
+            NavigableMap<Long, Candidate> byOffset = byNewestOffsetDespiteLosses(search, byKey, stable);
+            eachOlderValue(logId, search, byOffset, (_, offset) -> offsets.add(offset));
+            if (history) {
+                addOlderRecords(
+                        logId, search.other, Maps.filterKeys(byOffset, offset -> !offsets.contains(offset)), offsets);
+            }
             hidden.put(otherId, offsets);
         }
         return hidden;
+    }
+
+    /** Adds, for each candidate, the offset of the last record of its key that another partition got before it. */
+    private void addOlderRecords(long logId, LogInfo other, Map<Long, Candidate> byNewestOffset, Set<Long> found)
+            throws IOException, TimeoutException {
+        try {
+            for (var each : List.copyOf(byNewestOffset.entrySet())) {
+                Candidate own = each.getValue();
+                long end = firstNewer(other, each.getKey() + 1, WriteOrder.of(pages, logId, own.offset, true));
+                found.addAll(keys.offsets(
+                        other.id(), new KeyIndex.Search(KeyHash.of(own.key), 0, end, true, 1), deadlineNanos()));
+            }
+        } catch (IOException | TimeoutException e) {
+            if (!isLoss(e)) {
+                throw e;
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("this node is stopping");
+        }
+    }
+
+    /** Returns the lowest offset, up to {@code end}, from which a log has no batch that is older than a record. */
+    private long firstNewer(LogInfo log, long end, Optional<WriteOrder> record) throws IOException {
+        long low = log.startOffset();
+        for (long high = record.isEmpty() ? low : end; low < high; ) {
+            long middle = (low + high) >>> 1;
+            Optional<BatchLocation> older = pages.firstStored(log.id(), middle)
+                    .filter(batch -> new WriteOrder(batch.timestampMs(), batch.lsn(), true, batch.slot())
+                                    .compareTo(record.orElseThrow())
+                            < 0);
+            if (older.isPresent()) {
+                low = Math.min(high, older.get().endOffset());
+            } else {
+                high = middle;
+            }
+        }
+        return low;
+    }
+
+    private static boolean isLoss(Exception e) {
+        return Throwables.getCausalChain(e).stream().anyMatch(AcceptedLossException.class::isInstance);
     }
 
     /** The keys to look for in another partition. They are in the order of the key files, so that many cost one pass through each. */
@@ -178,7 +225,7 @@ public final class HiddenValues {
         try {
             return byNewestOffset(search);
         } catch (IOException | TimeoutException e) {
-            if (Throwables.getCausalChain(e).stream().noneMatch(AcceptedLossException.class::isInstance)) {
+            if (!isLoss(e)) {
                 throw e;
             }
         }

@@ -36,7 +36,7 @@ record BrowserPolicy(Set<String> allowedOrigins, Origins hosts) {
                     "access-control-allow-credentials",
                     "true",
                     "access-control-expose-headers",
-                    "retry-after",
+                    "etag, retry-after",
                     "vary",
                     "origin"));
         } else if (site != null && !site.equals("same-origin") && !site.equals("none")) {

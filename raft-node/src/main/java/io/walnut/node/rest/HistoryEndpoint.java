@@ -61,7 +61,7 @@ record HistoryEndpoint(NodeService service) {
             json.writeBooleanField("at_end", page.atEnd());
             json.writeEndObject();
         }
-        return RestResponse.of(200, "application/json", body.toString(UTF_8) + "\n");
+        return EntityTags.tagged(RestResponse.of(200, "application/json", body.toString(UTF_8) + "\n"), page.version());
     }
 
     private static HistoryQuery.Start start(RestRequest request) throws ProblemException {

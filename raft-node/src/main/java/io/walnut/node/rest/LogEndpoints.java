@@ -93,7 +93,11 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
                 .withConditions(
                         request.number("walnut-expected-offset"),
                         request.number("walnut-writer-epoch").orElse(Command.NO_EPOCH));
-        return receipt(request, service.router().append(call, withKeys(batch, request)));
+        batch = withKeys(batch, request);
+        if (request.has("if-match")) {
+            batch = batch.withKeys(batch.keys().withVersions(EntityTags.versions(request.text("if-match"))));
+        }
+        return receipt(request, service.router().append(call, batch));
     }
 
     private static RestResponse receipt(RestRequest request, List<TopicRouter.Appended> batches) {
@@ -153,11 +157,15 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
     private RestResponse getKey(CallContext call, RestRequest request)
             throws ServiceException, ProblemException, IOException {
         byte[] key = request.bytes("key");
-        TopicRouter.Found newest = service.reads()
-                .get(call, request.topic(), ByteBuffer.wrap(key), request.consistency(), null)
-                .orElseThrow(() -> new ProblemException(
-                        ProblemException.Kind.KEY_NOT_FOUND,
-                        "log '" + request.log() + "' has no value for the key " + quoted(new String(key, UTF_8))));
+        TopicRouter.Versioned answer =
+                service.reads().get(call, request.topic(), ByteBuffer.wrap(key), request.consistency(), null);
+        TopicRouter.Found newest = answer.found().orElse(null);
+        if (newest == null) {
+            var absent = new ProblemException(
+                    ProblemException.Kind.KEY_NOT_FOUND,
+                    "log '" + request.log() + "' has no value for the key " + quoted(new String(key, UTF_8)));
+            return EntityTags.tagged(absent.response(), answer.version());
+        }
         var body = new ByteArrayOutputStream();
         try (JsonGenerator json = RecordWriter.generator(body)) {
             RecordWriter.write(
@@ -165,7 +173,8 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
                     newest.log().equals(request.log()) ? null : newest.log(),
                     StoredRecords.first(newest.record()));
         }
-        return RestResponse.of(200, "application/json", body.toString(UTF_8) + "\n");
+        return EntityTags.tagged(
+                RestResponse.of(200, "application/json", body.toString(UTF_8) + "\n"), answer.version());
     }
 
     private RestResponse findOffsets(CallContext call, RestRequest request) throws ServiceException, ProblemException {

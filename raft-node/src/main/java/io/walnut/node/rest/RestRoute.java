@@ -21,7 +21,7 @@ enum RestRoute {
             "/v1/records/",
             ServiceOperation.APPEND,
             "key format",
-            "content-type traceparent idempotency-key walnut-expected-offset walnut-expected-key-offset walnut-expected-key-log walnut-writer-epoch"),
+            "content-type traceparent idempotency-key if-match walnut-expected-offset walnut-expected-key-offset walnut-expected-key-log walnut-writer-epoch"),
     APPEND_BATCH("POST", "/v1/batches/", ServiceOperation.APPEND, "key", APPEND.headers),
     WEB_HOOK("POST", "/v1/hooks/", ServiceOperation.APPEND, "access_token", "content-type traceparent idempotency-key"),
     READ(

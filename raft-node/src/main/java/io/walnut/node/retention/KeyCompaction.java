@@ -83,6 +83,9 @@ final class KeyCompaction {
     private OffsetRanges.Builder dead = new OffsetRanges.Builder();
     private long expiresMs;
 
+    /** The offset after the last record in {@link #dead} that is the newest of its key, or 0. */
+    private long forgottenEnd;
+
     /** The records that can be removed unless they hide a value in another partition. Null for a log that has no other partitions. */
     private @Nullable List<HiddenValues.Candidate> candidates;
 
@@ -265,12 +268,15 @@ final class KeyCompaction {
                 judgeCandidates();
             }
         } else {
-            drop(offset);
+            drop(offset, key != null && !isSuperseded);
         }
         return true;
     }
 
-    private void drop(long offset) {
+    private void drop(long offset, boolean isNewest) {
+        if (isNewest) {
+            forgottenEnd = Math.max(forgottenEnd, offset + 1);
+        }
         if (dead.add(offset, offset + 1).size() == bounds.ranges) {
             submit();
         }
@@ -288,7 +294,7 @@ final class KeyCompaction {
             if (kept.contains(candidate.offset())) {
                 expiresMs = Math.min(expiresMs, Math.max(keptUntilMs(nowMs), nowMs + HIDING_RECHECK.toMillis()));
             } else {
-                drop(candidate.offset());
+                drop(candidate.offset(), true);
             }
         }
         candidates.clear();
@@ -343,7 +349,9 @@ final class KeyCompaction {
                 logId,
                 policy.keepDeletesMs(),
                 stateChecksLag ? policy.minCompactionLagMs() : Command.Compact.ANY_LAG,
-                before.withRemoved(dead.build()).withHolds(stored)));
+                before.withRemoved(dead.build()).withHolds(stored),
+                pages.state().version() >= StateVersion.KEY_VERSIONS ? forgottenEnd : 0));
         dead = new OffsetRanges.Builder();
+        forgottenEnd = 0;
     }
 }

@@ -109,7 +109,7 @@ public final class NodeService implements AutoCloseable {
         this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls, guard);
 
         this.topics = new TopicOperations(replica, leader, catalog, logs, lookup, calls, guard);
-        this.histories = new HistoryOperations(replica, lookup, topics, wait, quotas, tails, metrics);
+        this.histories = new HistoryOperations(replica, lookup, topics, appends.keys, wait, quotas, tails, metrics);
         this.coordinators = new CoordinatorOperations(replica, leader, config);
         this.imports = new ImportOperations(replica, leader, lookup, wait, quotas, config, metrics);
         this.restores = new RestoreOperations(replica, leader, wait, guard, imports, config, metrics);

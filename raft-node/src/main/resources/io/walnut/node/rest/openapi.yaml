@@ -91,6 +91,7 @@ paths:
             `Record` on each line. The default follows from Content-Type, and is never `records`.
         - $ref: "#/components/parameters/idempotencyKey"
         - $ref: "#/components/parameters/expectedOffset"
+        - $ref: "#/components/parameters/ifMatch"
         - $ref: "#/components/parameters/expectedKeyOffset"
         - $ref: "#/components/parameters/expectedKeyLog"
         - $ref: "#/components/parameters/writerEpoch"
@@ -151,6 +152,7 @@ paths:
         - $ref: "#/components/parameters/defaultKey"
         - $ref: "#/components/parameters/idempotencyKey"
         - $ref: "#/components/parameters/expectedOffset"
+        - $ref: "#/components/parameters/ifMatch"
         - $ref: "#/components/parameters/expectedKeyOffset"
         - $ref: "#/components/parameters/expectedKeyLog"
         - $ref: "#/components/parameters/writerEpoch"
@@ -243,7 +245,7 @@ paths:
         - $ref: "#/components/parameters/consistency"
       responses:
         "200":
-          description: The record. An absent or deleted key is the error `key_not_found`.
+          description: The record. An absent or deleted key is the error `key_not_found`. Both have the key's version as their `ETag`.
           content: {application/json: {schema: {$ref: "#/components/schemas/Record"}}}
         default: {$ref: "#/components/responses/Problem"}
 
@@ -253,7 +255,7 @@ paths:
     get:
       operationId: readHistory
       summary: Read the records of one key in the order of their appends
-      description: The log or topic must have the setting `index_keys`. Give at most one of `last`, `after` and `position`.
+      description: The log or topic must have the setting `index_keys`. Give at most one of `last`, `after` and `position`. The page that reaches the newest record has the key's version as its `ETag`.
       parameters:
         - {name: key, in: query, required: true, schema: {type: string}}
         - {name: last, in: query, schema: {$ref: "#/components/schemas/Count"}, description: Start this many records of the key before the end.}
@@ -423,6 +425,11 @@ components:
       in: header
       schema: {$ref: "#/components/schemas/Count"}
       description: Append only if the log ends at this offset.
+    ifMatch:
+      name: If-Match
+      in: header
+      schema: {type: string}
+      description: The `ETag` of a get or a history, or several with commas. Append only if none of their keys has been written since.
     expectedKeyOffset:
       name: Walnut-Expected-Key-Offset
       in: header

@@ -173,6 +173,7 @@ public final class EventStore implements Activity {
                 (node, call) -> node.service()
                         .reads()
                         .get(call, TopicName.of(TOPIC), UTF_8.encode(key), Consistency.LINEARIZABLE, null)
+                        .found()
                         .map(KeyMap.Found::of));
         if (index == model.index()) {
             map.judge(key, reply, beganMs);

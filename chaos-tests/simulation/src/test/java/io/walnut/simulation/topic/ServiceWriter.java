@@ -52,6 +52,7 @@ record ServiceWriter(Model model, SimulatedClient client, String topic) implemen
                 (node, call) -> node.service()
                         .reads()
                         .get(call, TopicName.of(topic), UTF_8.encode(key), Consistency.LINEARIZABLE, null)
+                        .found()
                         .map(KeyMap.Found::of));
     }
 

@@ -282,6 +282,7 @@ public final class Reading implements Activity {
                                 StandardCharsets.UTF_8.encode(key),
                                 Consistency.LINEARIZABLE,
                                 null)
+                        .found()
                         .map(TopicRouter.Found::record));
         check(
                 expected.everHeld(name, (log, index) -> {

@@ -130,6 +130,7 @@ public final class Recipes implements Activity {
                         (node, call) -> node.service()
                                 .reads()
                                 .get(call, TopicName.of(log.name()), key, Consistency.LINEARIZABLE, null))
+                .found()
                 .map(found -> found.record().baseOffset())
                 .orElse(KeyChecks.ABSENT);
         if (thinks) {

@@ -116,6 +116,7 @@ public final class TopicUse implements Activity {
                                 StandardCharsets.UTF_8.encode(key),
                                 Consistency.LINEARIZABLE,
                                 null)
+                        .found()
                         .map(KeyMap.Found::of));
         if (index == model.index()) {
             keys.judge(key, reply, beganMs);

@@ -137,7 +137,7 @@ public final class AppendOperations {
     /** The outcome of a condition tells the caller about a key, as a read does. */
     private static void authorize(CallContext call, NewBatch batch) throws ServiceException {
         call.authorize(ServiceOperation.APPEND, batch.log());
-        if (batch.keys().conditionKey() != null) {
+        if (batch.keys().hasCondition()) {
             call.authorize(ServiceOperation.READ, batch.log());
         }
     }
@@ -218,7 +218,7 @@ public final class AppendOperations {
         if (batch.hasConditionOnTopic()) {
             var result = (Result.Appends) wait.forChange(
                     call, leader.apply(new Command.Transaction(leader.nowMs(), List.of(item), List.of())));
-            keys.noteOutcome(call, batch, item, result.outcomes().getFirst());
+            keys.refuseIfAmbiguous(batch, item, result.outcomes().getFirst());
             return CompletableFuture.completedFuture(
                     AppendReceipt.of(result.outcomes().getFirst(), item, replica));
         }
@@ -345,7 +345,7 @@ public final class AppendOperations {
         List<AppendReceipt> receipts = new ArrayList<>(items.size());
         for (int i = 0; i < items.size(); i++) {
             Result.AppendOutcome outcome = result.outcomes().get(i);
-            keys.noteOutcome(call, batches.get(i), items.get(i), outcome);
+            keys.refuseIfAmbiguous(batches.get(i), items.get(i), outcome);
             // If a batch was aborted, another one has the reason, which is thrown here.
             if (!(outcome instanceof Result.NotAppended(Result.Rejection why)
                     && why.reason() == Result.Reason.ABORTED)) {
@@ -411,6 +411,7 @@ public final class AppendOperations {
                     + Command.ITEM_OVERHEAD_BYTES
                     + Command.CONDITION_BYTES
                     + (batch.hasKeys() ? KeyChecks.MAX_BYTES : 0)
+                    + KeyChecks.Versions.sizeBytes(batch.keys().versions().size())
                     + (batch.keys().topic() == null ? 0 : KeyChecks.MAX_TOPIC_BYTES + 1);
         }
         // A single batch translated from Kafka has its own limit instead of the configured ones, just as when it is
@@ -543,8 +544,8 @@ public final class AppendOperations {
         if (summary == null || !canStoreKafkaBatches(summary.compressed())) {
             return check(kafka.transcode(), batch.count(), check, policy);
         }
-        // The keys of a compacted log are fingerprinted, and near a limit only the translation decides.
-        ByteBuffer plain = policy.compactByKey() || !check.isWithinLimits(summary)
+        // Indexed keys are fingerprinted, and near a limit only the translation decides.
+        ByteBuffer plain = policy.findsKeys() || !check.isWithinLimits(summary)
                 ? check(kafka.transcode(), batch.count(), check, policy).plain
                 : null;
         return new Checked(BatchCompression.markKafkaBatch(batch.records()), summary.crc32c(), summary.times(), plain);

@@ -1,6 +1,7 @@
 package io.walnut.node.service.append;
 
 import io.walnut.node.keys.IdempotencyLog;
+import io.walnut.node.keys.KeyPartitions;
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
@@ -55,6 +56,7 @@ public final class KeyLookups {
     private final LogLeader leader;
     private final BoundedWait wait;
     public final TopicKeys topics;
+    public final KeyVersions versions;
     private final int batchBytes;
     /** Until when the batches of a log get fingerprints, by its id. Logs that share a slot get them needlessly. */
     private final AtomicLongArray fingerprintUntilNanos;
@@ -66,7 +68,8 @@ public final class KeyLookups {
         this.replica = replica;
         this.leader = leader;
         this.wait = wait;
-        this.topics = new TopicKeys(replica, leader);
+        this.topics = new TopicKeys(replica);
+        this.versions = new KeyVersions(replica, topics);
         this.batchBytes = batchBytes;
     }
 
@@ -80,7 +83,10 @@ public final class KeyLookups {
             return KeyChecks.NONE;
         }
         ByteBuffer key = keys.conditionKey();
-        Found found = key == null ? null : find(call, log, topic, key, keys);
+        List<KeyVersion> seen = parse(keys.versions());
+        boolean hasVersion = seen.stream()
+                .anyMatch(version -> version.key().asReadOnlyByteBuffer().equals(key));
+        Found found = key == null || hasVersion ? null : find(call, log, topic, key, keys);
         String id = keys.idempotencyKey();
         int own = batch.count() - (part == null ? 0 : part.copies());
         NewBatch.RoutedKey routed = part == null ? null : part.key();
@@ -98,18 +104,98 @@ public final class KeyLookups {
                                         : new KeyChecks.TopicKey(
                                                 idempotency(call, topic.id(), true, id, routed.contentHash()),
                                                 routed.placement(),
-                                                routed.repeat())));
+                                                routed.repeat())),
+                policy.findsKeys() ? homeSize(log, records) : 0,
+                seen.isEmpty() ? null : compare(call, log, seen));
     }
 
-    /** Records that an ambiguous condition was actually refused, which {@link TopicKeys#isAmbiguous} needs to know. */
-    void noteOutcome(CallContext call, NewBatch batch, Command.AppendItem item, Result.AppendOutcome outcome) {
+    /** Throws if a batch was refused because its condition names an offset alone, which was ambiguous. */
+    void refuseIfAmbiguous(NewBatch batch, Command.AppendItem item, Result.AppendOutcome outcome)
+            throws ServiceException {
         KeyChecks.OfTopic topic = item.keys().topic();
         if (topic != null
                 && topic.foundElsewhere()
                 && batch.keys().keyLog() == null
                 && outcome instanceof Result.NotAppended(Result.Rejection why)
                 && why.reason() == Reason.KEY_MISMATCH) {
-            topics.noteRefusal(call, topic.foundLogId(), why.expected());
+            throw TopicKeys.ambiguous(
+                    replica.find(topic.foundLogId()).map(LogInfo::name).orElse(batch.log()), why.expected());
+        }
+    }
+
+    /** Returns the size of the log's topic if the log is the home of all keys of a batch, and otherwise 0. */
+    private int homeSize(LogInfo log, ByteBuffer records) {
+        int number = LogName.partitionNumber(log.name());
+        int size = number < 0 || replica.stateVersion() < StateVersion.KEY_VERSIONS
+                ? 0
+                : replica.topics().partitions(LogName.parent(log.name()));
+        try {
+            for (BatchView record = new BatchView().over(records); size > 1 && record.next(); ) {
+                ByteBuffer key = record.key();
+                if (key != null && KeyPartitions.home(key, size) != number) {
+                    return 0;
+                }
+            }
+            return size > 1 ? size : 0;
+        } catch (MalformedRecordException e) {
+            return 0;
+        }
+    }
+
+    private static List<KeyVersion> parse(List<String> texts) throws ServiceException {
+        if (texts.size() > KeyChecks.Versions.MAX_KEYS) {
+            throw ServiceException.tooLarge("the append has conditions on " + texts.size() + " keys; the limit is "
+                    + KeyChecks.Versions.MAX_KEYS + ": change fewer at once");
+        }
+        List<KeyVersion> parsed = new ArrayList<>();
+        for (String text : texts) {
+            parsed.add(KeyVersion.parse(text));
+        }
+        return parsed;
+    }
+
+    /** A version of another log is compared, too, because only the state can tell a repeated append from a failed one. */
+    private KeyChecks.Versions compare(CallContext call, LogInfo log, List<KeyVersion> seen) throws ServiceException {
+        LogLookup.requireKeyIndex(replica, log);
+        leader.requireStateVersion(StateVersion.KEY_VERSIONS);
+        // Before the topic is looked up, so that the state sees the writes to a partition that is added later.
+        long writeCount = replica.keys().writeCount();
+        long deadlineNanos = wait.lookupDeadlineNanos(call);
+        KnownTopic topic = replica.topics().of(log.name()).orElse(null);
+        List<KeyChecks.VersionedKey> checked = new ArrayList<>();
+        for (KeyVersion version : seen) {
+            boolean ofTopic = version.isOfTopic() && topic != null;
+            LogSeries series = ofTopic && topic != null
+                    ? new LogSeries(topic.name(), topic.id(), topic.partitions())
+                    : new LogSeries(log.name(), log.id(), 0);
+            ByteBuffer key = version.key().asReadOnlyByteBuffer();
+            checked.add(new KeyChecks.VersionedKey(KeyChecks.fingerprint(key), ofTopic));
+            LogCatalog.authorize(call, ServiceOperation.READ, series, 0);
+            prepare(topics.logs(series), key, deadlineNanos);
+            KeyVersions.Lookup now = versions.find(series, versions.start(series), key, deadlineNanos);
+            if (!versions.holds(version, now)) {
+                return new KeyChecks.Versions(
+                        checked,
+                        writeCount,
+                        checked.size() - 1,
+                        now.value().map(TopicKeys.Write::offset).orElse(KeyChecks.ABSENT));
+            }
+        }
+        return new KeyChecks.Versions(checked, writeCount, KeyChecks.Versions.ALL_HOLD, KeyChecks.ABSENT);
+    }
+
+    /** Has the next batches of the logs fingerprinted, and throws if a key's outcome depends on an open transaction. */
+    private void prepare(List<LogInfo> logs, ByteBuffer key, long deadlineNanos) throws ServiceException {
+        long untilNanos = environment.nanoTime() + CONDITION_MEMORY_NANOS;
+        logs.forEach(each -> fingerprintUntilNanos.set(slot(each), untilNanos));
+        for (LogInfo each : logs) {
+            LogInfo now = replica.find(each.id()).orElse(each);
+            if (replica.hasRecordFrom(now, replica.stableOffset(now), key, deadlineNanos)) {
+                throw ServiceException.of(
+                        ServiceException.Code.OVERLOADED,
+                        "an open Kafka transaction in log '" + each.name()
+                                + "' hides the newest record of the key; try again when it has ended");
+            }
         }
     }
 
@@ -161,14 +247,7 @@ public final class KeyLookups {
         }
         checkKeyLog(log, keys.keyLog());
         leader.requireStateVersion(StateVersion.KEY_CHECKS);
-        List<LogInfo> logs = new ArrayList<>(topic == null ? List.of(log) : List.of());
-        if (topic != null) {
-            for (int partition = 0; partition < topic.partitions(); partition++) {
-                logs.add(topics.partition(topic, partition));
-            }
-        }
-        long untilNanos = environment.nanoTime() + CONDITION_MEMORY_NANOS;
-        logs.forEach(each -> fingerprintUntilNanos.set(slot(each), untilNanos));
+        List<LogInfo> logs = topic == null ? List.of(log) : topics.partitions(topic);
         // In this order, every write of the key is seen by the state or by one of the two lookups.
         long writeCount = replica.keys().writeCount();
         long deadlineNanos = wait.lookupDeadlineNanos(call);
@@ -179,19 +258,9 @@ public final class KeyLookups {
                         .orElse(false)) {
             writeCount = -1; // a new partition may have the key, so the state must ask for another lookup
         }
-        for (LogInfo each : logs) {
-            LogInfo now = replica.find(each.id()).orElse(each);
-            if (replica.hasRecordFrom(now, replica.stableOffset(now), key, deadlineNanos)) {
-                throw ServiceException.of(
-                        ServiceException.Code.OVERLOADED,
-                        "an open Kafka transaction in log '" + each.name()
-                                + "' hides the newest record of the key; try again when it has ended");
-            }
-        }
-        List<TopicKeys.Write> writes = topic != null
-                ? topics.writes(topic, key, deadlineNanos)
-                : replica.newestWrite(log, key, deadlineNanos).map(write -> new TopicKeys.Write(0, log, write)).stream()
-                        .toList();
+        prepare(logs, key, deadlineNanos);
+        List<TopicKeys.Write> writes =
+                topic != null ? topics.writes(topic, key, deadlineNanos) : topics.writes(log, key, deadlineNanos);
         TopicKeys.Write newest =
                 writes.stream().findFirst().filter(TopicKeys.Write::live).orElse(null);
         // Clients of release 0.4.0 ask the topic for a key, but name a partition in their condition.
@@ -204,7 +273,7 @@ public final class KeyLookups {
         boolean elsewhere = newest != null
                 && found == expected
                 && (keys.keyLog() == null
-                        ? topics.isAmbiguous(call, writes, key)
+                        ? topic != null && topics.isAmbiguous(topic, writes, key)
                         : !keys.keyLog().equals(newest.log().name()));
         return new Found(
                 new KeyChecks.Condition(

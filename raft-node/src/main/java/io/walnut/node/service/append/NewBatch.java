@@ -2,11 +2,13 @@ package io.walnut.node.service.append;
 
 import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.KeyChecks;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.OptionalLong;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -58,6 +60,7 @@ public record NewBatch(
      * @param keyOffset an offset, or {@link KeyChecks#ABSENT}
      * @param anyRecords whether a repeat may have other records, as the second delivery of a web hook has another signature
      * @param keyLog the partition in which {@code keyOffset} was seen, if the caller has named it
+     * @param versions the texts of the {@link KeyVersion}s that keys must still have. One for {@code conditionKey} replaces its offset
      */
     public record Keys(
             @Nullable String idempotencyKey,
@@ -65,7 +68,8 @@ public record NewBatch(
             long keyOffset,
             boolean anyRecords,
             @Nullable String keyLog,
-            @Nullable TopicPart topic) {
+            @Nullable TopicPart topic,
+            List<String> versions) {
         public static final Keys NONE = new Keys(null, null, KeyChecks.ABSENT);
 
         public Keys(@Nullable String idempotencyKey, @Nullable ByteBuffer conditionKey, long keyOffset) {
@@ -77,19 +81,27 @@ public record NewBatch(
                 @Nullable ByteBuffer conditionKey,
                 long keyOffset,
                 boolean anyRecords) {
-            this(idempotencyKey, conditionKey, keyOffset, anyRecords, null, null);
+            this(idempotencyKey, conditionKey, keyOffset, anyRecords, null, null, List.of());
         }
 
         public Keys withKeyLog(@Nullable String log) {
-            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, log, topic);
+            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, log, topic, versions);
         }
 
         public Keys withTopic(@Nullable TopicPart part) {
-            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, keyLog, part);
+            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, keyLog, part, versions);
         }
 
         public Keys withoutCondition() {
-            return new Keys(idempotencyKey, null, KeyChecks.ABSENT, anyRecords, null, topic);
+            return new Keys(idempotencyKey, null, KeyChecks.ABSENT, anyRecords, null, topic, List.of());
+        }
+
+        public Keys withVersions(List<String> texts) {
+            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, keyLog, topic, texts);
+        }
+
+        boolean hasCondition() {
+            return conditionKey != null || !versions.isEmpty();
         }
     }
 
@@ -122,7 +134,7 @@ public record NewBatch(
     }
 
     public boolean hasKeys() {
-        return keys.idempotencyKey != null || keys.conditionKey != null;
+        return keys.idempotencyKey != null || keys.hasCondition();
     }
 
     /** Opens a Kafka batch. It runs after the checks of permissions and quotas, so that a batch that waits is still compressed. */
@@ -176,7 +188,8 @@ public record NewBatch(
      * entry are not ordered across partitions.
      */
     boolean hasConditionOnTopic() {
-        return keys.conditionKey != null && keys.topic != null;
+        return (keys.conditionKey != null && keys.topic != null)
+                || (!keys.versions.isEmpty() && LogName.partitionNumber(log) >= 0);
     }
 
     int sizeBytes() {

@@ -1,43 +1,26 @@
 package io.walnut.node.service.append;
 
-import com.google.common.cache.CacheBuilder;
+import io.walnut.node.keys.KeyPartitions;
 import io.walnut.node.read.PageReader;
-import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.log.LogLookup;
-import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.task.Environment;
+import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.LogSeries;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /** Finds the records of a key in the partitions of a topic, or in a single log. Thread-safe. */
 public final class TopicKeys {
-    private static final int MAX_QUESTIONED = 10_000;
-
-    /** An offset alone identifies the record of a key if the append follows the get within this time. */
-    private static final Duration GET_TO_APPEND = Duration.ofSeconds(10);
-
     private final LogReplica replica;
-    private final LogLeader leader;
-
-    /** The ambiguous conditions that have been refused, with the time from which they are accepted. */
-    private final Map<Refusal, Long> acceptedFromNanos = CacheBuilder.newBuilder()
-            .maximumSize(MAX_QUESTIONED)
-            .<Refusal, Long>build()
-            .asMap();
-
-    /** Callers that have the same user and address count as one. */
-    private record Refusal(String caller, long logId, long offset) {}
 
     /** The newest record of a key in one log. */
     public record Write(int partition, LogInfo log, LogReplica.KeyWrite write) {
@@ -54,8 +37,7 @@ public final class TopicKeys {
         }
     }
 
-    TopicKeys(LogReplica replica, LogLeader leader) {
-        this.leader = leader;
+    TopicKeys(LogReplica replica) {
         this.replica = replica;
     }
 
@@ -69,6 +51,27 @@ public final class TopicKeys {
 
     public LogInfo partition(KnownTopic topic, int number) throws ServiceException {
         return replica.find(topic.partition(number)).orElseThrow(() -> ServiceException.deleted(topic.name()));
+    }
+
+    List<LogInfo> partitions(KnownTopic topic) throws ServiceException {
+        List<LogInfo> logs = new ArrayList<>();
+        for (int number = 0; number < topic.partitions(); number++) {
+            logs.add(partition(topic, number));
+        }
+        return logs;
+    }
+
+    /** Returns the single log of a series, or the partitions that its topic has now. */
+    List<LogInfo> logs(LogSeries series) throws ServiceException {
+        return series.count() > 0
+                ? partitions(topic(series))
+                : List.of(replica.find(series.firstLogId()).orElseThrow(() -> ServiceException.deleted(series.name())));
+    }
+
+    /** Returns the newest record of a key in a single log, if it has one. */
+    List<Write> writes(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException {
+        return replica.newestWrite(log, key, deadlineNanos).map(write -> new Write(0, log, write)).stream()
+                .toList();
     }
 
     /** Returns the newest record of a key in each partition that has one, the newest of all first. */
@@ -97,6 +100,8 @@ public final class TopicKeys {
             Optional<Write> again = write(topic, writes.getFirst().partition, key, deadlineNanos);
             if (again.isPresent()) {
                 writes.set(0, again.get());
+                requireNoneForgotten(
+                        topic, again.get().partition, again.get().write.order().lsn(), key);
                 return writes;
             }
         }
@@ -117,48 +122,74 @@ public final class TopicKeys {
     }
 
     /**
-     * Returns whether to refuse a condition that names the right offset, but no partition. The key may have had that offset in another
-     * partition too, and the caller may have seen it there. A refused caller reads the key again, so its condition is accepted after
-     * {@link #noteRefusal}, once the record is older than {@link #GET_TO_APPEND}.
+     * Throws if numbered logs that are not a topic may have lost a record of a key since an entry. Only a declared topic marks the older
+     * records in its other partitions.
+     *
+     * @param partition the one that got a record of the key with that entry
+     */
+    public void requireNoneForgotten(KnownTopic topic, int partition, long lsn, ByteBuffer key)
+            throws ServiceException {
+        for (int number = 0; !topic.state().declared() && number < topic.partitions(); number++) {
+            LogInfo other = partition(topic, number);
+            if (number != partition && mayHaveForgottenSince(other, lsn - 1) && possibleEnd(topic, other, key) > 0) {
+                throw ServiceException.refused(
+                        "log '" + other.name() + "' has removed records that may have replaced the key's record in '"
+                                + topic.partition(partition)
+                                + "'; name one of the logs, or make them a topic with 'walnut log declare "
+                                + topic.name() + "'");
+            }
+        }
+    }
+
+    /** Returns whether a log may have got a record after an entry, and removed it although it was the newest of its key. */
+    boolean mayHaveForgottenSince(LogInfo log, long lsn) throws ServiceException {
+        KeyMetadata known = replica.keys().metadata(log.id());
+        return known.forgottenLsn() > lsn
+                && replica.firstStored(log, Math.max(log.startOffset(), known.forgottenEnd()))
+                        .filter(oldestKept -> oldestKept.lsn() <= lsn)
+                        .isEmpty();
+    }
+
+    /** Returns the offset at and above which a partition has never had a record of a key. */
+    public long possibleEnd(KnownTopic topic, LogInfo partition, ByteBuffer key) {
+        return LogName.partitionNumber(partition.name()) == KeyPartitions.home(key, topic.partitions())
+                ? partition.endOffset()
+                : replica.keys().metadata(partition.id()).strayEnd(topic.state(), partition.endOffset());
+    }
+
+    /**
+     * Returns whether a key may have had the offset of its newest record in another partition too. A caller that names only this offset may
+     * then have seen the other record.
      *
      * @param writes the result of {@link #writes}
      */
-    public boolean isAmbiguous(CallContext call, List<Write> writes, ByteBuffer key) throws ServiceException {
+    public boolean isAmbiguous(KnownTopic topic, List<Write> writes, ByteBuffer key) throws ServiceException {
         Write newest = writes.getFirst();
-        for (Write older : writes.subList(1, writes.size())) {
-            if (older.offset() >= newest.offset() && mayHaveHad(older.log, newest.offset(), key)) {
-                Long fromNanos = acceptedFromNanos.get(
-                        new Refusal(call.principalAndAddress(), newest.log.id(), newest.offset()));
-                return fromNanos == null || replica.environment().nanoTime() - fromNanos < 0;
+        long offset = newest.offset();
+        Set<Long> withLaterRecord = writes.stream()
+                .filter(write -> write.offset() >= offset)
+                .map(write -> write.log.id())
+                .collect(Collectors.toSet());
+        for (LogInfo other : partitions(topic)) {
+            boolean mayHaveForgotten = offset < possibleEnd(topic, other, key)
+                    && offset
+                            < Math.max(
+                                    other.startOffset(),
+                                    replica.keys().metadata(other.id()).forgottenEnd());
+            if (other.id() != newest.log.id()
+                    && (mayHaveForgotten || withLaterRecord.contains(other.id()))
+                    && mayHaveHad(other, offset, key)) {
+                return true;
             }
         }
-        return false;
+        return offset < replica.keys().metadata(topic.id()).deletedEnd();
     }
 
-    /** Delays the refusal of an ambiguous condition until the caller's next attempt can succeed, or for half of the caller's time. */
-    public void noteRefusal(CallContext call, long logId, long offset) {
-        Environment environment = replica.environment();
-        long waitNanos = isRecent(logId, offset) ? GET_TO_APPEND.toNanos() : 0;
-        long fromNanos = acceptedFromNanos.computeIfAbsent(
-                new Refusal(call.principalAndAddress(), logId, offset), _ -> environment.nanoTime() + waitNanos);
-        long leftNanos = Math.min(fromNanos - environment.nanoTime(), call.remainingNanos() / 2);
-        try {
-            if (leftNanos > 0) {
-                environment.sleep(Duration.ofNanos(leftNanos));
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
-    }
-
-    private boolean isRecent(long logId, long offset) {
-        try {
-            return replica.offsetAt(logId, leader.nowMs() - GET_TO_APPEND.toMillis())
-                            .orElse(0L)
-                    <= offset;
-        } catch (ServiceException | UncheckedIOException e) {
-            return true;
-        }
+    /** Returns the error for a condition that {@link #isAmbiguous}. Clients do not retry it, because a new get would give the same offset. */
+    public static ServiceException ambiguous(String log, long offset) {
+        return ServiceException.refused(
+                "the key is at offset " + offset + " of '" + log
+                        + "', and may have had the same offset in another partition; give the key's version instead of its offset, or name that partition");
     }
 
     private boolean mayHaveHad(LogInfo log, long offset, ByteBuffer key) throws ServiceException {

@@ -232,10 +232,6 @@ public final class CallContext {
         return source.address();
     }
 
-    public String principalAndAddress() {
-        return caller.who() + " " + source.address();
-    }
-
     /** Returns whether {@link #authorize} would find the permission. Records no refusal. */
     public boolean may(ServiceOperation operation, String log) {
         return operation == ServiceOperation.LIST ? caller.seesSomeLog() : caller.may(permission(operation, log), log);

@@ -352,6 +352,11 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     }
 
     @Override
+    public String historyId() {
+        return group.history();
+    }
+
+    @Override
     public int stateVersion() {
         return view.version();
     }

@@ -1,6 +1,9 @@
 package io.walnut.node.service.read;
 
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.service.append.KeyLookups;
+import io.walnut.node.service.append.KeyVersions;
+import io.walnut.node.service.append.TopicKeys;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.Consistency;
@@ -16,10 +19,14 @@ import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.state.LogWatch;
 import io.walnut.node.service.state.TailWaiters;
 import io.walnut.node.service.topic.TopicOperations;
+import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.node.task.Environment;
 import io.walnut.text.Printable;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.LogSeries;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,6 +40,7 @@ public final class HistoryOperations {
     private final LogReplica replica;
     private final LogLookup lookup;
     private final TopicOperations topics;
+    private final KeyLookups keys;
     private final BoundedWait wait;
     private final Quotas quotas;
     private final TailWaiters tails;
@@ -42,6 +50,7 @@ public final class HistoryOperations {
             LogReplica replica,
             LogLookup lookup,
             TopicOperations topics,
+            KeyLookups keys,
             BoundedWait wait,
             Quotas quotas,
             TailWaiters tails,
@@ -49,6 +58,7 @@ public final class HistoryOperations {
         this.replica = replica;
         this.lookup = lookup;
         this.topics = topics;
+        this.keys = keys;
         this.wait = wait;
         this.quotas = quotas;
         this.tails = tails;
@@ -113,10 +123,12 @@ public final class HistoryOperations {
         List<Long> resumed = start instanceof HistoryQuery.Start.Resume(TopicPosition position)
                 ? resume(call, series, position, query)
                 : List.of();
+        KeyVersions.Start begun = keys.versions.start(series);
+        long deadlineNanos = wait.lookupDeadlineNanos(call);
         Map<Long, Long> firstLook =
                 logs(call, series).stream().collect(Collectors.toMap(LogInfo::id, replica::stableOffset));
         List<LogInfo> logs = logs(call, series);
-        var history = new HistoryScan(replica, firstLook, logs, query.key(), wait.lookupDeadlineNanos(call));
+        var history = new HistoryScan(replica, firstLook, logs, series.count() > 0, query.key(), deadlineNanos);
         List<Long> from = switch (start) {
             case HistoryQuery.Start.Edge() -> query.newestFirst() ? history.beforeLast(0) : history.start();
             case HistoryQuery.Start.Last(long records) -> history.beforeLast(records);
@@ -133,14 +145,66 @@ public final class HistoryOperations {
         requireIndexed(series, logs);
         boolean continues = !query.newestFirst()
                 && (start instanceof HistoryQuery.Start.Resume || start instanceof HistoryQuery.Start.After);
+        List<LogInfo> after = new ArrayList<>();
+        boolean trimmed = false;
         for (int number = 0; number < logs.size(); number++) {
             LogInfo log =
                     replica.find(logs.get(number).id()).orElseThrow(() -> ServiceException.deleted(series.name()));
             if (continues && from.get(number) < log.startOffset()) {
                 throw ServiceException.trimmed(log.name(), from.get(number), log.startOffset(), log.endOffset());
             }
+            after.add(log);
+            trimmed |= log.startOffset() > logs.get(number).startOffset();
         }
-        return page;
+        List<TopicRouter.Found> records = page.records();
+        if (logs.size() > 1) {
+            requireNoGap(keys.topics.topic(series), after, history, start, query.key());
+            if (trimmed && !continues) { // the page may have older records than one that the trim has removed
+                List<Long> kept = new HistoryScan(replica, firstLook, after, true, query.key(), deadlineNanos).start();
+                records = records.stream()
+                        .filter(found -> found.record().baseOffset() >= kept.get(LogName.partitionNumber(found.log())))
+                        .toList();
+            }
+        }
+        boolean reachesNewest = query.newestFirst() ? start instanceof HistoryQuery.Start.Edge : page.atEnd();
+        List<Long> shown = query.newestFirst() ? from : page.position().offsets();
+        return page.with(records, reachesNewest ? version(series, begun, query.key(), shown, deadlineNanos) : "");
+    }
+
+    /** Throws in the cases in which no mark shows whether records are missing between those of two partitions. */
+    private void requireNoGap(
+            KnownTopic topic, List<LogInfo> logs, HistoryScan history, HistoryQuery.Start start, ByteBuffer key)
+            throws ServiceException {
+        if (start instanceof HistoryQuery.Start.After(String name, long offset)) {
+            LogInfo own = logs.get(LogName.partitionNumber(name));
+            if (offset < own.startOffset()
+                    && logs.stream()
+                            .anyMatch(other -> other.id() != own.id()
+                                    && other.startOffset() > 0
+                                    && keys.topics.possibleEnd(topic, other, key) > 0)) {
+                throw ServiceException.trimmed(name, offset, own.startOffset(), own.endOffset());
+            }
+        }
+        if (!topic.state().declared()) {
+            for (KeyMerger.Head oldest : history.oldest()) {
+                keys.topics.requireNoneForgotten(
+                        topic, oldest.partition(), oldest.order().lsn(), key);
+            }
+        }
+    }
+
+    /** If the key has a record beyond the offsets that the reader has seen, its version fails every condition. */
+    private String version(
+            LogSeries series, KeyVersions.Start begun, ByteBuffer key, List<Long> shown, long deadlineNanos)
+            throws ServiceException {
+        if (!begun.hasVersions()) {
+            return "";
+        }
+        KeyVersions.Lookup now = keys.versions.find(series, begun, key, deadlineNanos);
+        TopicKeys.Write newest = now.newest();
+        boolean seen = newest == null
+                || (newest.partition() < shown.size() && newest.offset() < shown.get(newest.partition()));
+        return (seen ? now.version() : now.version().outdated()).text();
     }
 
     private List<Long> resume(CallContext call, LogSeries series, TopicPosition position, HistoryQuery query)

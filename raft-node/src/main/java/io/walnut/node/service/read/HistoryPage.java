@@ -11,5 +11,11 @@ import java.util.List;
  * @param position where the next page in the same direction begins
  * @param atEnd whether the key has no further record in that direction now
  * @param sealed whether all logs are sealed, so that no record will follow the end
+ * @param version the key's version if the page reaches its newest record, and otherwise empty
  */
-public record HistoryPage(List<TopicRouter.Found> records, TopicPosition position, boolean atEnd, boolean sealed) {}
+public record HistoryPage(
+        List<TopicRouter.Found> records, TopicPosition position, boolean atEnd, boolean sealed, String version) {
+    HistoryPage with(List<TopicRouter.Found> kept, String keyVersion) {
+        return new HistoryPage(kept, position, atEnd, sealed, keyVersion);
+    }
+}

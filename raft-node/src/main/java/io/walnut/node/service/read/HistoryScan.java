@@ -31,6 +31,7 @@ final class HistoryScan {
     private final ByteBuffer key;
     private final KeyHash hash;
     private final long deadlineNanos;
+    private final boolean ofTopic;
     private final List<Part> parts = new ArrayList<>();
 
     /** The oldest batch that an open transaction hides, among the partitions whose hidden records include the key. */
@@ -41,10 +42,18 @@ final class HistoryScan {
     /**
      * @param firstLook the stable offsets by the ids of the logs
      * @param logs all partitions, looked up after {@code firstLook}
+     * @param ofTopic false for a single log, or for a partition on its own
      */
-    HistoryScan(LogReplica replica, Map<Long, Long> firstLook, List<LogInfo> logs, ByteBuffer key, long deadlineNanos)
+    HistoryScan(
+            LogReplica replica,
+            Map<Long, Long> firstLook,
+            List<LogInfo> logs,
+            boolean ofTopic,
+            ByteBuffer key,
+            long deadlineNanos)
             throws ServiceException {
         this.replica = replica;
+        this.ofTopic = ofTopic;
         this.key = key;
         this.hash = KeyHash.of(key);
         this.deadlineNanos = deadlineNanos;
@@ -93,7 +102,7 @@ final class HistoryScan {
     /** Returns the newest offset of the key in a partition that is marked as superseded and passes a test. */
     private OptionalLong newestMarked(int partition, LongPredicate test) throws ServiceException {
         Part part = parts.get(partition);
-        long end = Math.min(part.end, replica.keys().supersededEnd(part.log.id()));
+        long end = ofTopic ? Math.min(part.end, replica.keys().supersededEnd(part.log.id())) : 0;
         for (KeyOffsets offsets = offsets(part, part.log.startOffset(), end, true); offsets.hasNext(); ) {
             long offset = offsets.take();
             if (replica.keys().isSuperseded(part.log.id(), offset) && test.test(offset)) {
@@ -131,7 +140,12 @@ final class HistoryScan {
             throw ServiceException.invalid("log '" + own.log.name() + "' has no record of the key at offset " + offset
                     + "; expected a record of its history");
         }
-        List<KeyOffsets> all = offsets(start(), parts.stream().map(Part::end).toList(), true);
+        List<Long> start = start();
+        if (offset < start.get(partition) && start.get(partition) > own.log.startOffset()) {
+            // Another partition has removed a later record of the key.
+            throw ServiceException.trimmed(own.log.name(), offset, start.get(partition), own.log.endOffset());
+        }
+        List<KeyOffsets> all = offsets(start, parts.stream().map(Part::end).toList(), true);
         List<Long> position = new ArrayList<>();
         for (int number = 0; number < parts.size(); number++) {
             KeyOffsets other = all.get(number);
@@ -145,6 +159,19 @@ final class HistoryScan {
             position.add(number == partition ? offset + 1 : other.position());
         }
         return position;
+    }
+
+    /** Returns the place of the key's oldest record in each partition that has one. */
+    List<KeyMerger.Head> oldest() throws ServiceException {
+        List<KeyMerger.Head> heads = new ArrayList<>();
+        for (int number = 0; number < parts.size(); number++) {
+            Part part = parts.get(number);
+            KeyOffsets offsets = offsets(part, part.log.startOffset(), part.end, false);
+            if (offsets.hasNext()) {
+                heads.add(KeyMerger.rank(replica, number, part.log, offsets.peek()));
+            }
+        }
+        return heads;
     }
 
     /** Reads from a position to the end or, going backwards, to the start. */
@@ -172,7 +199,7 @@ final class HistoryScan {
         }
         long newestId = parts.stream().mapToLong(part -> part.log.id()).max().orElseThrow();
         boolean sealed = parts.stream().allMatch(part -> part.log.sealed() && part.settledEnd == part.log.endOffset());
-        return new HistoryPage(records, new TopicPosition(newestId, positions(all)), next < 0, sealed);
+        return new HistoryPage(records, new TopicPosition(newestId, positions(all)), next < 0, sealed, "");
     }
 
     private boolean isSettled(int partition, long offset) throws ServiceException {

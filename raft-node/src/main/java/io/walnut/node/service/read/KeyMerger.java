@@ -1,10 +1,12 @@
 package io.walnut.node.service.read;
 
 import io.walnut.node.keys.WriteOrder;
+import io.walnut.node.read.PageReader;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.record.BatchView;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -39,11 +41,18 @@ final class KeyMerger {
                 .orElseThrow(() -> replica.find(log.id())
                         .map(now -> ServiceException.trimmed(log.name(), offset, now.startOffset(), now.endOffset()))
                         .orElseGet(() -> ServiceException.deleted(log.name())));
-        return rank(partition, batch);
+        boolean yields = replica.keys().wasCompactedAt(log.id(), offset) && isDelete(replica, log, offset);
+        return new Head(partition, new WriteOrder(batch.timestampMs(), batch.lsn(), !yields, batch.slot()));
     }
 
-    static Head rank(int partition, BatchLocation batch) {
-        return new Head(partition, new WriteOrder(batch.timestampMs(), batch.lsn(), true, batch.slot()));
+    private static boolean isDelete(LogReplica replica, LogInfo log, long offset) throws ServiceException {
+        List<Runnable> borrowed = new ArrayList<>();
+        try {
+            var query = new PageReader.Query(offset, offset + 1, 1, 0, BatchView::deletes);
+            return replica.read(log, query, borrowed::add).runs().stream().anyMatch(run -> run.baseOffset() == offset);
+        } finally {
+            borrowed.forEach(Runnable::run);
+        }
     }
 
     static boolean isBefore(Head one, Head other) {

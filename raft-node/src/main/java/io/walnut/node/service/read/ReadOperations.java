@@ -96,8 +96,8 @@ public final class ReadOperations {
         }
     }
 
-    /** Returns the newest record of a key in a log or topic whose keys are indexed, as a run of its own. Empty if the key is absent. */
-    public Optional<TopicRouter.Found> get(
+    /** Returns the newest record of a key in a log or topic whose keys are indexed, as a run of its own, and the key's version. */
+    public TopicRouter.Versioned get(
             CallContext call,
             TopicName name,
             ByteBuffer key,
@@ -113,8 +113,8 @@ public final class ReadOperations {
             }
             LogSeries series = lookup.resolve(call, name, consistency);
             LogCatalog.authorize(call, ServiceOperation.READ, series, 0);
-            Optional<TopicRouter.Found> record = router.get(call, series, key, consistency);
-            record.ifPresent(found -> {
+            TopicRouter.Versioned record = router.get(call, series, key, consistency);
+            record.found().ifPresent(found -> {
                 quotas.chargeRead(call, found.record().bytes().remaining(), false);
                 metrics.readBytes.inc(found.record().bytes().remaining());
                 metrics.readRecords.inc();

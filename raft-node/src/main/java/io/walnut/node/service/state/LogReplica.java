@@ -136,6 +136,9 @@ public interface LogReplica {
     /** Returns the version of the state, which says which commands every node knows. */
     int stateVersion();
 
+    /** Returns the random id that distinguishes this cluster from its copies. */
+    String historyId();
+
     /** Returns the index of the last entry that this node has applied. */
     long appliedIndex();
 

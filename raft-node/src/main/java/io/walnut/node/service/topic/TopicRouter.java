@@ -5,6 +5,7 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyPartitions;
 import io.walnut.node.service.append.AppendOperations;
 import io.walnut.node.service.append.KeyLookups;
+import io.walnut.node.service.append.KeyVersions;
 import io.walnut.node.service.append.NewBatch;
 import io.walnut.node.service.append.TopicKeys;
 import io.walnut.node.service.call.BoundedWait;
@@ -20,7 +21,6 @@ import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.KnownTopic;
-import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.command.Command;
@@ -69,6 +69,14 @@ public final class TopicRouter {
 
     /** The newest record of a key, and its log. */
     public record Found(String log, RecordPage.Run record) {}
+
+    /**
+     * The answer to a get.
+     *
+     * @param found empty if the key is absent
+     * @param version empty while the state cannot check versions
+     */
+    public record Versioned(Optional<Found> found, String version) {}
 
     /**
      * The parameters that determine the partition of each record. The state stores them with an idempotency key.
@@ -255,16 +263,8 @@ public final class TopicRouter {
                 && batch.keys().keyLog() == null
                 && newest.live()
                 && newest.offset() == batch.keys().keyOffset()
-                && keys.isAmbiguous(call, writes, key)) {
-            keys.noteRefusal(call, newest.log().id(), newest.offset());
-            throw ServiceException.rejected(new Result.Rejection(
-                    Reason.KEY_MISMATCH,
-                    "the key is at offset " + newest.offset() + " of '"
-                            + newest.log().name()
-                            + "'; the append has not named that partition, and the key may have had the same offset in another one",
-                    0,
-                    0,
-                    newest.offset()));
+                && keys.isAmbiguous(topic, writes, key)) {
+            throw TopicKeys.ambiguous(newest.log().name(), newest.offset());
         }
         return newest.partition();
     }
@@ -378,29 +378,27 @@ public final class TopicRouter {
 
     /** Returns the newest record of a key, unless the key is absent. The caller may read every log of the series. */
     @ServiceInternal
-    public Optional<Found> get(CallContext call, LogSeries series, ByteBuffer key, Consistency consistency)
+    public Versioned get(CallContext call, LogSeries series, ByteBuffer key, Consistency consistency)
             throws ServiceException {
-        LogInfo home = lookup.log(series, KeyPartitions.home(key, series.count()));
-        lookup.requireKeyIndex(call, home, consistency);
-        long deadlineNanos = wait.lookupDeadlineNanos(call);
-        Optional<Found> found;
-        if (series.count() == 0) {
-            found = replica.newestRecord(home, key, deadlineNanos).map(record -> new Found(home.name(), record));
-        } else {
-            KnownTopic topic = keys.topic(series);
+        lookup.requireKeyIndex(call, lookup.log(series, KeyPartitions.home(key, series.count())), consistency);
+        KeyVersions versions = appends.keys.versions;
+        KeyVersions.Start start = versions.start(series);
+        KeyVersions.Lookup found = versions.find(series, start, key, wait.lookupDeadlineNanos(call));
+        if (series.count() > 0) { // the topic may have grown
             LogCatalog.authorize(
                     call,
                     ServiceOperation.READ,
-                    new LogSeries(topic.name(), topic.id(), topic.partitions()),
+                    new LogSeries(
+                            series.name(), series.firstLogId(), found.logs().size()),
                     series.count());
-            found = keys.writes(topic, key, deadlineNanos).stream()
-                    .findFirst()
-                    .filter(TopicKeys.Write::live)
-                    .map(newest -> new Found(newest.log().name(), newest.write().record()));
         }
         if (replica.find(series.firstLogId()).isEmpty()) {
             throw ServiceException.deleted(series.name());
         }
-        return found;
+        return new Versioned(
+                found.value()
+                        .map(newest ->
+                                new Found(newest.log().name(), newest.write().record())),
+                start.hasVersions() ? found.version().text() : "");
     }
 }

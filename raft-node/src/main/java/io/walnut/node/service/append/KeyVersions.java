@@ -1,0 +1,106 @@
+package io.walnut.node.service.append;
+
+import com.google.protobuf.ByteString;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.KnownTopic;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.KeyHash;
+import io.walnut.wal.logs.command.LogSeries;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Gives keys their versions, and decides whether a key still has one. See ADR 55. Thread-safe. */
+public final class KeyVersions {
+    private final LogReplica replica;
+    private final TopicKeys keys;
+
+    /** What a reader must note before it looks at any record, because only the changes after that point make its version fail. */
+    public record Start(long seenLsn, long generation) {
+        /** False while the state cannot check versions. */
+        public boolean hasVersions() {
+            return generation >= 0;
+        }
+    }
+
+    /**
+     * The newest record of a key, which may be a delete, and the key's version.
+     *
+     * @param logs all that were searched
+     */
+    public record Lookup(List<LogInfo> logs, TopicKeys.@Nullable Write newest, KeyVersion version) {
+        public Optional<TopicKeys.Write> value() {
+            return Optional.ofNullable(newest).filter(TopicKeys.Write::live);
+        }
+    }
+
+    KeyVersions(LogReplica replica, TopicKeys keys) {
+        this.replica = replica;
+        this.keys = keys;
+    }
+
+    public Start start(LogSeries series) throws ServiceException {
+        if (replica.stateVersion() < StateVersion.KEY_VERSIONS) {
+            return new Start(-1, -1);
+        }
+        long seenLsn = replica.appliedIndex();
+        long generation = replica.keys().metadata(series.firstLogId()).generation();
+        for (LogInfo log : keys.logs(series)) {
+            long stable = replica.stableOffset(log);
+            if (stable < log.endOffset()) { // the reader does not see these records yet
+                seenLsn = Math.min(
+                        seenLsn,
+                        replica.firstStored(log, stable).map(BatchLocation::lsn).orElse(0L) - 1);
+            }
+        }
+        return new Start(seenLsn, generation);
+    }
+
+    /** Searches the log, or the partitions that the topic has now. */
+    public Lookup find(LogSeries series, Start start, ByteBuffer key, long deadlineNanos) throws ServiceException {
+        KnownTopic topic = series.count() == 0 ? null : keys.topic(series);
+        List<LogInfo> logs = topic == null ? keys.logs(series) : keys.partitions(topic);
+        List<TopicKeys.Write> writes = topic == null
+                ? keys.writes(logs.getFirst(), key, deadlineNanos)
+                : keys.writes(topic, key, deadlineNanos);
+        TopicKeys.Write newest = writes.isEmpty() ? null : writes.getFirst();
+        return new Lookup(
+                logs,
+                newest,
+                new KeyVersion(
+                        KeyHash.of(StandardCharsets.UTF_8.encode(replica.historyId()))
+                                .high(),
+                        topic == null ? series.firstLogId() : -series.firstLogId(),
+                        start.generation,
+                        newest == null ? 0 : newest.log().id(),
+                        newest == null ? 0 : newest.offset(),
+                        newest != null && newest.live() ? KeyVersion.PRESENT : start.seenLsn,
+                        ByteString.copyFrom(key.duplicate())));
+    }
+
+    /** Returns whether nothing has been written to a key between a version and a lookup. */
+    boolean holds(KeyVersion seen, Lookup lookup) throws ServiceException {
+        KeyVersion now = lookup.version;
+        if (seen.seenLsn() == KeyVersion.PRESENT || now.seenLsn() == KeyVersion.PRESENT) {
+            // A newer record cannot go while this one counts, so there has been none.
+            return seen.equals(now);
+        }
+        if (seen.cluster() != now.cluster()
+                || seen.scope() != now.scope()
+                || seen.generation() != now.generation()
+                || (now.logId() != 0 && (seen.logId() != now.logId() || seen.offset() != now.offset()))) {
+            return false;
+        }
+        for (LogInfo log : lookup.logs) {
+            if (keys.mayHaveForgottenSince(log, seen.seenLsn())) {
+                return false;
+            }
+        }
+        return true;
+    }
+}
