@@ -290,7 +290,7 @@ final class AdminCalls {
                 caller.callAt(ClusterServiceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance(), node));
     }
 
-    Optional<TopicRecord> get(String log, boolean partitionsFirst, byte[] key, ReadOptions options) {
+    VersionedValue get(String log, boolean partitionsFirst, byte[] key, ReadOptions options) {
         boolean linearizable = options.endpoint().isEmpty() && options.freshness.equals(Freshness.getDefaultInstance());
         GetRequest request = GetRequest.newBuilder()
                 .setLog(LogNames.check(log))
@@ -306,10 +306,11 @@ final class AdminCalls {
                 .map(node -> caller.callAt(LogServiceGrpc.getGetMethod(), request, node))
                 .orElseGet(() -> caller.call(LogServiceGrpc.getGetMethod(), request));
         String holder = answer.getPartitionLog().isEmpty() ? log : answer.getPartitionLog();
-        return answer.hasRecord()
+        Optional<TopicRecord> newest = answer.hasRecord()
                 ? BatchCodec.decode(holder, answer.getRecord()).stream()
                         .findFirst()
-                        .map(record -> new TopicRecord(holder, record))
+                        .map(record -> new TopicRecord(holder, record, answer.getKeyVersion()))
                 : Optional.empty();
+        return new VersionedValue(newest, answer.getKeyVersion());
     }
 }

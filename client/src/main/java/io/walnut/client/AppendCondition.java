@@ -5,6 +5,8 @@ import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.EncodedBatch;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param key a key whose newest record must be at {@code keyOffset}, or null
  * @param keyOffset an offset, or -1 if the key must be absent
  * @param keyLog the partition of a topic in which the key must be at that offset, or null
+ * @param keyVersions the versions that keys must still have. One of {@code key} takes the place of its offset
  */
 public record AppendCondition(
         long endOffset,
@@ -29,7 +32,8 @@ public record AppendCondition(
         @Nullable String idempotencyKey,
         @Nullable ByteBuffer key,
         long keyOffset,
-        @Nullable String keyLog) {
+        @Nullable String keyLog,
+        List<String> keyVersions) {
     private static final long ABSENT = -1;
     static final long ANYWHERE = -1;
     static final AppendCondition NONE = new AppendCondition(ANYWHERE, 0);
@@ -48,6 +52,22 @@ public record AppendCondition(
                     "the idempotency key has an unpaired surrogate; expected valid Unicode text");
         }
         key = key == null ? null : ByteString.copyFrom(key.duplicate()).asReadOnlyByteBuffer();
+        keyVersions = List.copyOf(keyVersions);
+        if (keyVersions.contains("")) {
+            throw new IllegalArgumentException(
+                    "the version of a key is empty; expected one from a get, or from a history that was read to its newest record. Before an upgrade to 0.6.0 is finalized, keys have none");
+        }
+    }
+
+    /** Creates a condition without versions. */
+    public AppendCondition(
+            long endOffset,
+            long writerEpoch,
+            @Nullable String idempotencyKey,
+            @Nullable ByteBuffer key,
+            long keyOffset,
+            @Nullable String keyLog) {
+        this(endOffset, writerEpoch, idempotencyKey, key, keyOffset, keyLog, List.of());
     }
 
     /** Creates a condition whose key may be in any partition. */
@@ -84,12 +104,26 @@ public record AppendCondition(
     /** Returns the same condition with an idempotency key. A repeat is recognised before the rest of the condition is checked. */
     public AppendCondition withIdempotencyKey(String newKey) {
         return new AppendCondition(
-                endOffset, writerEpoch, Objects.requireNonNull(newKey, "key"), key, keyOffset, keyLog);
+                endOffset, writerEpoch, Objects.requireNonNull(newKey, "key"), key, keyOffset, keyLog, keyVersions);
+    }
+
+    /**
+     * Nothing may have been written to these keys since their versions were read, and the log or topic must be the same. Otherwise the append
+     * fails with {@link WalnutException.KeyMismatch}; read the keys again then. The batch can write any keys.
+     *
+     * @param versions 1 to 100, from {@link Walnut#getVersioned} or {@link KeyHistory#all}
+     */
+    public static AppendCondition keyUnchanged(String... versions) {
+        if (versions.length == 0) {
+            throw new IllegalArgumentException("the condition has no version; expected that of at least one key");
+        }
+        return new AppendCondition(ANYWHERE, 0, null, null, ABSENT, null, List.of(versions));
     }
 
     /**
      * The newest record of a key must be at this offset, as {@link Walnut#get(String, byte[])} returned it. Otherwise the append fails
-     * with {@link WalnutException.KeyMismatch}. The log must be compacted by key, or index its keys. For a topic, prefer {@link #keyUnchanged}.
+     * with {@link WalnutException.KeyMismatch}. The log must be compacted by key, or index its keys. Prefer {@link
+     * #keyUnchanged(String...)}: an offset also fits a new log of the same name, and a topic refuses one that may fit two partitions.
      */
     public static AppendCondition keyAt(byte[] key, long offset) {
         if (offset < 0) {
@@ -104,17 +138,27 @@ public record AppendCondition(
     }
 
     /**
-     * A key of a topic must still have the record that {@link PartitionedLog#get(byte[])} has returned, or still be absent. Unlike an offset
-     * alone, this also tells the partitions apart.
+     * A key must still have the record that {@link PartitionedLog#get(byte[])} has returned, or be absent. An absent key may have been
+     * written and deleted meanwhile; to rule that out too, use {@link #keyUnchanged(String...)}.
      */
     public static AppendCondition keyUnchanged(byte[] key, Optional<TopicRecord> seen) {
         return seen.map(found -> new AppendCondition(
-                        ANYWHERE, 0, null, ByteBuffer.wrap(key), found.record().offset(), found.log()))
+                        ANYWHERE,
+                        0,
+                        null,
+                        ByteBuffer.wrap(key),
+                        found.record().offset(),
+                        found.log(),
+                        found.keyVersion().isEmpty()
+                                        || !Arrays.equals(
+                                                key, found.record().key().orElse(null))
+                                ? List.of()
+                                : List.of(found.keyVersion())))
                 .orElseGet(() -> keyAbsent(key));
     }
 
     boolean hasKeys() {
-        return idempotencyKey != null || key != null;
+        return idempotencyKey != null || key != null || !keyVersions.isEmpty();
     }
 
     /**
@@ -138,7 +182,7 @@ public record AppendCondition(
 
     /** Returns the same condition with this writer epoch. */
     public AppendCondition withWriterEpoch(long epoch) {
-        return new AppendCondition(endOffset, epoch, idempotencyKey, key, keyOffset, keyLog);
+        return new AppendCondition(endOffset, epoch, idempotencyKey, key, keyOffset, keyLog, keyVersions);
     }
 
     /** Returns the condition of the batch that directly follows so many records. */
@@ -150,8 +194,11 @@ public record AppendCondition(
 
     /** Begins the request to append a batch under this condition. */
     AppendRequest.Builder request(String log, EncodedBatch batch) {
-        AppendRequest.Builder request =
-                AppendRequest.newBuilder().setLog(log).setBatch(batch).setWriterEpoch(writerEpoch);
+        AppendRequest.Builder request = AppendRequest.newBuilder()
+                .setLog(log)
+                .setBatch(batch)
+                .setWriterEpoch(writerEpoch)
+                .addAllKeyVersions(keyVersions);
         if (idempotencyKey != null) {
             request.setIdempotencyKey(idempotencyKey);
         }

@@ -171,7 +171,9 @@ final class AtomicAppends {
     private static AppendAllRequest guarded(AppendAllRequest request) {
         AppendAllRequest.Builder guarded = request.toBuilder();
         for (AppendRequest.Builder append : guarded.getAppendsBuilderList()) {
-            if (append.hasIdempotencyKey() || append.hasKeyCondition()) {
+            if (append.getKeyVersionsCount() > 0) {
+                append.setVersionedLog(append.getLog()).clearLog();
+            } else if (append.hasIdempotencyKey() || append.hasKeyCondition()) {
                 append.setKeyedLog(append.getLog()).clearLog();
             }
         }

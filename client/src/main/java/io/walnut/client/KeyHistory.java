@@ -14,13 +14,13 @@ import java.util.Optional;
  * everything that was acknowledged before it began. Obtained from {@link Walnut#history}. Immutable.
  *
  * <pre>{@code
- * List<TopicRecord> events = walnut.history("orders", id).all();
- * walnut.append("orders", AppendCondition.keyUnchanged(id, KeyHistory.newest(events)), Record.of(id, decide(events)));
+ * VersionedHistory events = walnut.history("orders", id).all();
+ * walnut.append("orders", AppendCondition.keyUnchanged(events.version()), Record.of(id, decide(events)));
  * }</pre>
  *
  * <p>The methods throw {@link WalnutException.InvalidRequest} unless the log {@linkplain LogSettings#withIndexKeys indexes its keys}.
  */
-public final class KeyHistory {
+public final class KeyHistory implements ListedHistory {
     private final ClusterAccess cluster;
     private final ReadHistoryRequest request;
 
@@ -33,7 +33,10 @@ public final class KeyHistory {
                 .build();
     }
 
-    /** Returns the last of some records, for {@link AppendCondition#keyUnchanged}. Empty if there is none, or if it deletes the key. */
+    /**
+     * Returns the last of some records. Empty if there is none, or if it deletes the key. A condition on an empty result misses events that
+     * end with a delete, so use {@link VersionedHistory#version} for that.
+     */
     public static Optional<TopicRecord> newest(List<TopicRecord> records) {
         return records.isEmpty()
                 ? Optional.empty()
@@ -42,10 +45,12 @@ public final class KeyHistory {
     }
 
     /** Returns all records, the oldest first. For a history that may not fit into memory, use {@link #read}. */
-    public List<TopicRecord> all() {
+    @Override
+    public VersionedHistory all() {
         List<TopicRecord> records = new ArrayList<>();
-        read().forEach(records::add);
-        return records;
+        KeyHistoryReader reader = read();
+        reader.forEach(records::add);
+        return new VersionedHistory(records, reader.version());
     }
 
     /** Reads from the oldest record. */

@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import io.walnut.protocol.v1.HistoryRecord;
 import io.walnut.protocol.v1.ReadHistoryRequest;
 import io.walnut.protocol.v1.ReadHistoryResponse;
 import io.walnut.protocol.v1.TopicServiceGrpc;
@@ -28,6 +29,7 @@ public final class KeyHistoryReader implements Iterable<TopicRecord> {
     private final Deque<TopicRecord> received = new ArrayDeque<>();
     private boolean atEnd;
     private boolean finished;
+    private String version = "";
 
     KeyHistoryReader(ClusterAccess cluster, ReadHistoryRequest.Builder request) {
         this.cluster = cluster;
@@ -49,6 +51,14 @@ public final class KeyHistoryReader implements Iterable<TopicRecord> {
             fetch(request.getNewestFirst() ? 0 : Math.min(leftMs, JobQueue.LONGEST_POLL.toMillis()));
         }
         return received.poll();
+    }
+
+    /**
+     * Returns the key's version for {@link AppendCondition#keyUnchanged(String...)}. Empty unless this reader has returned the newest record
+     * that it knows of, or has found that there is none.
+     */
+    public String version() {
+        return request.getNewestFirst() || received.isEmpty() ? version : "";
     }
 
     /** Returns whether no record can follow, because the log is sealed or the reader has gone back to the oldest one. */
@@ -90,10 +100,17 @@ public final class KeyHistoryReader implements Iterable<TopicRecord> {
                         TopicServiceGrpc.getReadHistoryMethod(),
                         request.setWaitMs((int) waitMs).build(),
                         Deadline.in(cluster.deadline().plus(wait), cluster.clock()));
-        page.getRecordsList()
-                .forEach(found -> received.add(new TopicRecord(
-                        found.getLog(),
-                        BatchCodec.decode(found.getLog(), found.getRecord()).get(0))));
+        int newest = request.getNewestFirst() ? 0 : page.getRecordsCount() - 1;
+        for (int number = 0; number < page.getRecordsCount(); number++) {
+            HistoryRecord found = page.getRecords(number);
+            received.add(new TopicRecord(
+                    found.getLog(),
+                    BatchCodec.decode(found.getLog(), found.getRecord()).get(0),
+                    number == newest ? page.getKeyVersion() : ""));
+        }
+        if (!request.getNewestFirst() || version.isEmpty()) {
+            version = page.getKeyVersion();
+        }
         request.setPosition(page.getPosition()).setMaxRecords(Math.min(LARGEST_PAGE, 4 * request.getMaxRecords()));
         atEnd = page.getAtEnd();
         finished = atEnd && (page.getSealed() || request.getNewestFirst());

@@ -23,7 +23,7 @@ public record LogAppend(String log, AppendCondition condition, List<Record> reco
     public LogAppend onlyIf(AppendCondition newCondition) {
         if (!condition.equals(AppendCondition.NONE) && (condition.hasKeys() || newCondition.hasKeys())) {
             throw new IllegalStateException(
-                    "this append already has a condition, which a second onlyIf would replace; combine them, as in keyAbsent(key).withIdempotencyKey(id)");
+                    "this append already has a condition, which a second onlyIf would replace; combine them, as in keyUnchanged(version).withIdempotencyKey(id)");
         }
         return new LogAppend(log, newCondition, records);
     }

@@ -237,6 +237,11 @@ public final class PartitionedLog {
      * @throws WalnutException.Refused if the topic has more than 1,000 partitions, and the key is not in {@link #partition}
      */
     public Optional<TopicRecord> get(byte[] key, ReadOptions options) {
+        return getVersioned(key, options).newest();
+    }
+
+    /** Like {@link #get(byte[], ReadOptions)}, and also returns the key's version for {@link AppendCondition#keyUnchanged(String...)}. */
+    public VersionedValue getVersioned(byte[] key, ReadOptions options) {
         return new AdminCalls(walnut.cluster).get(name, true, key, options);
     }
 

@@ -382,7 +382,23 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      * @param options only {@link ReadOptions#at}, {@link ReadOptions#after} and {@link ReadOptions#notOlderThan} apply
      */
     public Optional<StoredRecord> get(String log, byte[] key, ReadOptions options) {
-        return admin.get(log, false, key, options).map(TopicRecord::record);
+        return getVersioned(log, key, options).newest().map(TopicRecord::record);
+    }
+
+    /** Like {@link #get(String, byte[])}, and also returns the key's version for {@link AppendCondition#keyUnchanged(String...)}. */
+    public VersionedValue getVersioned(String log, byte[] key) {
+        return getVersioned(log, key, ReadOptions.from(0));
+    }
+
+    /** Like {@link #get(String, byte[], ReadOptions)}, and also returns the key's version. */
+    public VersionedValue getVersioned(String log, byte[] key, ReadOptions options) {
+        return admin.get(log, false, key, options);
+    }
+
+    /** Returns a key and its version without blocking; see {@link #getVersioned(String, byte[])}. */
+    public CompletableFuture<VersionedValue> getVersionedAsync(String log, byte[] key) {
+        byte[] copy = key.clone();
+        return async.supply(() -> getVersioned(log, copy));
     }
 
     /** Returns the newest record of a key without blocking; see {@link #get(String, byte[])}. */

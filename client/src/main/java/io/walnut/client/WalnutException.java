@@ -121,7 +121,7 @@ public abstract sealed class WalnutException extends RuntimeException {
         }
     }
 
-    /** Thrown if the newest record of a key is not where the append expected it ({@link AppendCondition#keyAt}). */
+    /** Thrown if a key does not have the version or the offset that the append expected ({@link AppendCondition#keyUnchanged(String...)}). */
     public static final class KeyMismatch extends InvalidRequest {
         private static final long serialVersionUID = 1L;
 

@@ -9,8 +9,10 @@ import java.util.stream.Stream;
 public final class TypedHistory<T> {
     private final byte[] key;
     private final List<Received<T>> records;
+    private final String version;
 
-    TypedHistory(byte[] key, List<Received<T>> records) {
+    TypedHistory(byte[] key, List<Received<T>> records, String version) {
+        this.version = version;
         this.key = key;
         this.records = records;
     }
@@ -29,6 +31,9 @@ public final class TypedHistory<T> {
 
     /** Returns an append condition that holds if no record was appended for the key since this history was read. */
     public AppendCondition unchanged() {
+        if (!version.isEmpty()) {
+            return AppendCondition.keyUnchanged(version);
+        }
         return AppendCondition.keyUnchanged(
                 key, KeyHistory.newest(records.stream().map(Received::source).toList()));
     }

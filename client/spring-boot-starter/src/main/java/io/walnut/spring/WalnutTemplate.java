@@ -7,6 +7,7 @@ import io.walnut.client.Appended;
 import io.walnut.client.LogAppend;
 import io.walnut.client.Record;
 import io.walnut.client.TopicRecord;
+import io.walnut.client.VersionedHistory;
 import io.walnut.client.Walnut;
 import java.time.Instant;
 import java.util.List;
@@ -65,11 +66,11 @@ public final class WalnutTemplate {
     /** Returns all records of a key in a log that indexes its keys. */
     public <T> TypedHistory<T> history(String log, String key, Class<T> type) {
         byte[] bytes = key.getBytes(UTF_8);
+        VersionedHistory all = walnut.history(log, bytes).all();
         return new TypedHistory<>(
                 bytes,
-                walnut.history(log, bytes).all().stream()
-                        .map(record -> values.<T>decode(record, type))
-                        .toList());
+                all.stream().map(record -> values.<T>decode(record, type)).toList(),
+                all.version());
     }
 
     private Record record(String log, @Nullable String key, Object value) {

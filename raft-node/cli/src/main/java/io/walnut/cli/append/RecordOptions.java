@@ -95,6 +95,13 @@ final class RecordOptions {
     Long writerEpoch;
 
     @Option(
+            names = "--if-version",
+            paramLabel = "VERSION",
+            description =
+                    "Append only if a key still has the version that 'walnut get --print-version' has printed, and all lines as one atomic batch. May be repeated.")
+    List<String> keyVersions = new ArrayList<>();
+
+    @Option(
             names = "--expect-key",
             paramLabel = "OFFSET",
             description =
@@ -156,6 +163,10 @@ final class RecordOptions {
                     "--expect-key is '" + expectKey
                             + "'; expected 'absent', or the offset that 'walnut get --output json' prints");
         }
+        if (keyVersions.contains("")) {
+            throw new ParameterException(
+                    spec.commandLine(), "--if-version is empty; expected what 'walnut get --print-version' prints");
+        }
         if (expectKeyIn != null && expectKey == null) {
             throw new ParameterException(
                     spec.commandLine(), "--expect-key-in goes only with --expect-key; add that, or leave it out");
@@ -170,13 +181,17 @@ final class RecordOptions {
     }
 
     boolean isConditional() {
-        return expect != null || writerEpoch != null || expectKey != null || idempotencyKey != null;
+        return expect != null
+                || writerEpoch != null
+                || expectKey != null
+                || idempotencyKey != null
+                || !keyVersions.isEmpty();
     }
 
     private String conditions() {
         return expect != null || writerEpoch != null
                 ? "--expect and --writer-epoch"
-                : "--expect-key and --idempotency-key";
+                : keyVersions.isEmpty() ? "--expect-key and --idempotency-key" : "--if-version and --idempotency-key";
     }
 
     /** Adds a line to an appender. */
@@ -256,7 +271,8 @@ final class RecordOptions {
                         ? null
                         : ByteBuffer.wrap(batch.getFirst().key().orElseThrow()),
                 expectKey == null || expectKey.equals("absent") ? -1 : Long.parseLong(expectKey),
-                expectKeyIn);
+                expectKeyIn,
+                keyVersions);
     }
 
     /** Adds all lines to one batch, and returns the size of the input. */

@@ -4,19 +4,23 @@ import io.walnut.cli.log.Partitions;
 import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.options.NodeOption;
 import io.walnut.cli.output.ExitCode;
+import io.walnut.cli.output.Output;
 import io.walnut.cli.output.PrintingCommand;
 import io.walnut.cli.output.RecordPrinter;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.ReadOptions;
 import io.walnut.client.TopicRecord;
+import io.walnut.client.VersionedValue;
 import io.walnut.client.Walnut;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code walnut get LOG KEY}. */
@@ -25,7 +29,7 @@ import picocli.CommandLine.Parameters;
         mixinStandardHelpOptions = true,
         description = {
             "Print the newest record of a key in a log or topic that has --compact-by-key or --index-keys.",
-            "With --output json, also print its offset. Exit with 8 if the key is absent."
+            "With --output json, also print its offset and the version of the key. Exit with 8 if the key is absent."
         })
 public final class GetCommand implements Callable<Integer>, PrintingCommand {
     private final Terminal terminal;
@@ -35,6 +39,12 @@ public final class GetCommand implements Callable<Integer>, PrintingCommand {
 
     @Parameters(index = "1", paramLabel = "KEY", description = "Key of the record.")
     String key;
+
+    @Option(
+            names = "--print-version",
+            description =
+                    "Print the key's version for 'append --if-version' in a line before the value, also if the key is absent.")
+    boolean printsVersion;
 
     @Mixin
     NodeOption node;
@@ -52,15 +62,30 @@ public final class GetCommand implements Callable<Integer>, PrintingCommand {
         try (Walnut walnut = node.connect(client, terminal)) {
             List<String> partitions = Partitions.of(walnut, log, () -> node.describe(walnut, log));
             ReadOptions options = node.applyTo(ReadOptions.from(0));
-            Optional<TopicRecord> record = partitions.isEmpty()
-                    ? walnut.get(log, bytes, options).map(found -> new TopicRecord(log, found))
-                    : walnut.partitioned(log).get(bytes, options);
+            VersionedValue found = partitions.isEmpty()
+                    ? walnut.getVersioned(log, bytes, options)
+                    : walnut.partitioned(log).getVersioned(bytes, options);
+            Optional<TopicRecord> record = found.newest();
+            Map<String, String> version = found.version().isEmpty() ? Map.of() : Map.of("version", found.version());
+            if (printsVersion) {
+                if (version.isEmpty()) {
+                    throw new IOException(
+                            "keys have no versions until the upgrade is finalized; run 'walnut upgrade finalize'");
+                }
+                if (client.output == Output.TABLE) {
+                    terminal.print(found.version());
+                } else if (record.isEmpty()) {
+                    terminal.print("{\"version\":\"" + found.version() + "\"}");
+                }
+                terminal.flush();
+            }
             if (record.isEmpty()) {
                 terminal.err().println("walnut: the key is absent from log '" + log + "'");
                 return ExitCode.NOT_OK;
             }
             RecordPrinter printer = new RecordPrinter(terminal, client.output, true);
             printer.print(
+                    version,
                     record.get().record(),
                     partitions.isEmpty() ? null : record.get().log());
             printer.end();

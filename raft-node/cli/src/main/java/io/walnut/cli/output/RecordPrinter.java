@@ -34,6 +34,11 @@ public final class RecordPrinter {
 
     /** Also prints the partition of the record in JSON, unless that is null. */
     public void print(StoredRecord record, @Nullable String partition) throws IOException {
+        print(Map.of(), record, partition);
+    }
+
+    /** In JSON, begins the record with some other fields. */
+    public void print(Map<String, ?> first, StoredRecord record, @Nullable String partition) throws IOException {
         if (output == Output.TABLE && terminal.screen()) {
             terminal.print(new String(record.value(), StandardCharsets.UTF_8));
         } else if (output == Output.TABLE) {
@@ -41,9 +46,9 @@ public final class RecordPrinter {
             terminal.write(NEWLINE);
         } else if (output == Output.JSON && !endless) {
             terminal.write((printed == 0 ? "[\n" : ",\n").getBytes(StandardCharsets.UTF_8));
-            terminal.write(terminal.shown(json(Map.of(), record, partition)).getBytes(StandardCharsets.UTF_8));
+            terminal.write(terminal.shown(json(first, record, partition)).getBytes(StandardCharsets.UTF_8));
         } else {
-            terminal.print(json(Map.of(), record, partition));
+            terminal.print(json(first, record, partition));
         }
         printed++;
     }
