@@ -156,7 +156,8 @@ final class ModelAppends {
         }
 
         KeyChecks.Idempotency key = item.keys().idempotency();
-        grounds.may(key != null || item.keys().condition() != null, Reason.STALE_LOOKUP)
+        boolean conditional = item.keys().condition() != null || item.keys().versions() != null;
+        grounds.may(key != null || conditional, Reason.STALE_LOOKUP)
                 .may(key != null, Reason.TOO_MANY_KEYS)
                 // The writer judges the key of a topic, because the command has only a hash of all its records.
                 .may(hasTopicKey(item), Reason.ROUTE_CHANGED)
@@ -186,7 +187,7 @@ final class ModelAppends {
                         .must(
                                 item.expectedOffset() >= 0 && (hidden || item.expectedOffset() != log.end),
                                 Reason.OFFSET_MISMATCH)
-                        .may(item.keys().condition() != null, Reason.KEY_MISMATCH),
+                        .may(conditional, Reason.KEY_MISMATCH),
                 repeats,
                 false);
     }

@@ -64,14 +64,13 @@ public final class ModelRecord {
     }
 
     /**
-     * keys.md: older records of a key "count as removed, too. The same holds if you delete a partition." KNOWN FAULT: an undelete of the
-     * partition does not bring them back. Bug: deleted-partition-hides-newer-values.
+     * keys.md: older records of a key "count as removed, too. The same holds while a partition is deleted." Bug: deleted-partition-hides-newer-values.
      */
     public boolean wentWithAPartition(Model model) {
         String prefix = log.name.replaceFirst("\\d+$", "");
         return prefix.endsWith("/")
                 && model.allLogs().stream()
-                        .filter(other -> other.name.startsWith(prefix))
+                        .filter(other -> other.name.startsWith(prefix) && !other.exists())
                         .anyMatch(other -> other.deletions()
                                 .filter(log::existsAt)
                                 .anyMatch(index -> other.records.values().stream()

@@ -67,6 +67,8 @@ public final class StateFields {
             "Extras.keyScopes",
             "Extras.returnOffset",
             "Extras.originalName",
+            "KeyMetadata.generation",
+            "KeyMetadata.forgottenLsn",
             "Extras.archived",
             "LogPolicy.keepLocalMs",
             "LogPolicy.keepLocalBytes",

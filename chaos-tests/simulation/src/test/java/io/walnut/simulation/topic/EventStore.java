@@ -22,9 +22,9 @@ import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
-import io.walnut.wal.logs.command.KeyChecks;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -43,6 +43,11 @@ public final class EventStore implements Activity {
     private final Model model;
     private final ModelTopic topic;
     private final KeyMap map;
+    private final Accounts accounts;
+
+    /** For each key, the last record of an earlier read, as in a snapshot. */
+    private final Map<String, ModelRecord> snapshots = new HashMap<>();
+
     private final List<SimulatedClient> users;
     private final SimulatedClient operator;
 
@@ -51,6 +56,7 @@ public final class EventStore implements Activity {
         this.model = scene.model;
         this.topic = new ModelTopic(scene.group, TOPIC);
         this.map = new KeyMap(scene, TOPIC);
+        this.accounts = new Accounts(scene);
         this.users = List.of(new SimulatedClient(scene, "Aggregate 1"), new SimulatedClient(scene, "Aggregate 2"));
         this.operator = new SimulatedClient(scene, "The operator of the events");
     }
@@ -80,10 +86,13 @@ public final class EventStore implements Activity {
         }
         for (int left = random.nextInt(1, 6); left > 0 && !topic.partitions().isEmpty(); left--) {
             String key = Scene.pick(random, KEYS);
-            switch (random.nextInt(10)) {
+            switch (random.nextInt(14)) {
                 case 0, 1 -> append(user, events(random, TOPIC, key));
                 case 2 -> append(user, events(random, Scene.pick(random, topic.partitions()).name, key));
                 case 3, 4 -> decide(random, user, key);
+                case 10 -> accounts.change(random, user);
+                case 11 -> accounts.get(random, user, scene.anyName(random), key);
+                case 12, 13 -> readAfterSnapshot(random, user, key);
                 case 8 -> appendToAll(random, user, key);
                 case 5 -> get(random, user, key);
                 case 6, 7 -> read(random, user, TOPIC, key);
@@ -118,50 +127,26 @@ public final class EventStore implements Activity {
 
     /** Appends an event on the condition that the history is still the one that was read. */
     private void decide(RandomGenerator random, SimulatedClient user, String key) throws InterruptedException {
-        long index = model.index();
-        List<KeyMap.Found> history = readAll(random, user, TOPIC, key, new Start.Edge(), false, (_, _) -> true)
-                .orElse(null);
-        // KNOWN FAULT: a condition cannot name a delete or an expired record, and "absent" misses the events before
-        // one. Bug: condition-holds-for-any-value.
-        if (history == null
-                || (!history.isEmpty() && isNoValue(history.getLast().record()))) {
+        boolean backwards = random.nextInt(4) == 0;
+        if (readAll(random, user, TOPIC, key, new Start.Edge(), backwards, (_, _) -> true)
+                .isEmpty()) {
             return;
         }
-        KeyMap.Found seen = history.isEmpty() ? null : history.getLast();
-        var event = new WrittenRecord(key, scene.newValue());
-        model.promises.whenAppended(event, _ -> {
-            List<ModelRecord> before = map.lastOfEachPartition(key, model.index() - 1);
-            check(
-                    before.stream()
-                            .filter(record -> record.isLive() && !record.wentWithAPartition(model))
-                            .allMatch(record -> (seen == null ? isNoValue(record.payload) : KeyMap.isAt(record, seen))
-                                    || before.stream()
-                                            .anyMatch(other ->
-                                                    !other.equals(record) && !HistoryCheck.isBefore(other, record))),
-                    "a condition on a key holds for the topic",
-                    () -> event + " follows " + before + ", and has seen " + seen);
-        });
-        NewBatch batch = NewBatch.of(TOPIC, WrittenRecord.encode(List.of(event)), 1, "")
-                .withConditions(OptionalLong.empty(), topic.epoch())
-                .withKeys(new NewBatch.Keys(null, UTF_8.encode(key), seen == null ? KeyChecks.ABSENT : seen.offset())
-                        .withKeyLog(seen == null ? null : seen.log()));
-        boolean unchanged = index == model.index();
         if (random.nextBoolean() && !topic.partitions().isEmpty()) {
             NewBatch rival =
                     events(random, random.nextBoolean() ? TOPIC : Scene.pick(random, topic.partitions()).name, key);
             operator.start(random, _ -> append(operator, rival));
         }
-        user.say("appends " + event + " after " + seen);
-        Reply<?> reply =
-                Reply.call(user, 1, (node, call) -> node.service().router().append(call, batch));
-        check(
-                reply.code() != Code.KEY_MISMATCH || !unchanged || model.index() > index + 1,
-                "a condition holds for the end of a history",
-                () -> reply + " after " + seen);
+        accounts.change(random, user);
     }
 
-    private static boolean isNoValue(WrittenRecord record) {
-        return record.value() == null || record.expires();
+    private void readAfterSnapshot(RandomGenerator random, SimulatedClient user, String key)
+            throws InterruptedException {
+        ModelRecord last = snapshots.get(key);
+        if (last != null && topic.logs().contains(last.log) && last.removal != ModelRecord.Removal.COMPACTED) {
+            var after = new Start.After(last.log.name, last.offset);
+            var _ = readAll(random, user, TOPIC, key, after, false, (record, _) -> follows(record, last));
+        }
     }
 
     private void get(RandomGenerator random, SimulatedClient user, String key) throws InterruptedException {
@@ -223,9 +208,21 @@ public final class EventStore implements Activity {
                         .anyMatch(record -> !record.isLive() && record.removal != ModelRecord.Removal.ABORTED);
     }
 
-    private boolean isTrimmed(Start start) {
+    private Optional<ModelRecord> recordAt(Start start) {
         return start instanceof Start.After(String log, long offset)
-                && model.find(log).filter(found -> offset < found.start).isPresent();
+                ? model.find(log).map(found -> found.records.get(offset))
+                : Optional.empty();
+    }
+
+    private boolean isTrimmed(ModelRecord record) {
+        return record.offset < record.log.start
+                || record.wentWithAPartition(model)
+                || HistoryCheck.countsAsTrimmed(
+                        record,
+                        topic.logs().stream()
+                                .flatMap(log -> log.records.values().stream())
+                                .filter(other -> record.payload.key().equals(other.payload.key()))
+                                .toList());
     }
 
     private static boolean follows(ModelRecord record, ModelRecord first) {
@@ -242,7 +239,9 @@ public final class EventStore implements Activity {
             boolean backwards,
             BiPredicate<ModelRecord, ModelRecord> wanted)
             throws InterruptedException {
-        var expected = new HistoryCheck(model, name, key);
+        var expected = new HistoryCheck(model, map, name, key);
+        var reading = new SeenKey.Reading(new ModelTopic(scene.group, name), key);
+        ModelRecord after = recordAt(first).orElse(null);
         long index = model.index();
         List<ModelLog> before = model.logsOf(name);
         List<KeyMap.Found> found = new ArrayList<>();
@@ -265,14 +264,18 @@ public final class EventStore implements Activity {
                 Code error =
                         model.logsOf(name).stream().allMatch(ModelLog::keepsHistory) ? null : Code.INVALID_ARGUMENT;
                 check(
-                        reply.code() == error || (reply.code() == Code.OFFSET_TRIMMED && isTrimmed(first)),
+                        reply.code() == error
+                                || (reply.code() == Code.OFFSET_TRIMMED && after != null && isTrimmed(after))
+                                || (reply.code() == Code.REFUSED && name.equals(TOPIC) && map.mayRefuse()),
                         "each error has a reason",
                         () -> reply + ", expected " + error);
             }
             check(
                     reply.code() != Code.OFFSET_TRIMMED
                             || Stream.concat(before.stream(), model.logsOf(name).stream())
-                                    .anyMatch(EventStore::hasRemovedRecords),
+                                    .anyMatch(EventStore::hasRemovedRecords)
+                            || topic.logs().stream()
+                                    .anyMatch(log -> log.deletions().findAny().isPresent()),
                     "each error has a reason",
                     reply::toString);
             if (!reply.ok()) {
@@ -280,13 +283,19 @@ public final class EventStore implements Activity {
                 return Optional.empty();
             }
             reply.value().records().forEach(record -> found.add(KeyMap.Found.of(record)));
+            boolean _ = accounts.remember(reading.returned(reply.value().version(), false));
             start = new Start.Resume(reply.value().position());
             if (reply.value().atEnd()) {
                 break;
             }
         }
         List<KeyMap.Found> ordered = backwards ? found.reversed() : found;
-        expected.judge(ordered, model.logsOf(name), wanted);
+        expected.judge(ordered, after, model.logsOf(name), wanted);
+        if (!ordered.isEmpty() && random.nextInt(3) == 0) {
+            recordAt(new Start.After(ordered.getLast().log(), ordered.getLast().offset()))
+                    .filter(record -> KeyMap.isAt(record, ordered.getLast()))
+                    .ifPresent(record -> snapshots.put(key, record));
+        }
         return Optional.of(ordered);
     }
 

@@ -47,6 +47,7 @@ public final class GrowingMap implements Activity {
     private final Model model;
     private final ModelTopic topic;
     private final KeyMap map;
+    private final Accounts accounts;
     private final SimulatedClient user;
     private final SimulatedClient operator;
     private final JavaWriter java;
@@ -90,6 +91,7 @@ public final class GrowingMap implements Activity {
         this.model = scene.model;
         this.topic = new ModelTopic(scene.group, TOPIC);
         this.map = new KeyMap(scene, TOPIC);
+        this.accounts = new Accounts(scene);
         this.user = new SimulatedClient(scene, "The map's user");
         this.operator = new SimulatedClient(scene, "The map's operator");
         this.java = new JavaWriter(scene, user, TOPIC, false);
@@ -113,7 +115,7 @@ public final class GrowingMap implements Activity {
         for (int left = 1 + random.nextInt(4); left > 0 && isMap(); left--) {
             TopicWriter writer = Scene.pick(random, writers);
             String key = Scene.pick(random, KEYS);
-            switch (random.nextInt(19)) {
+            switch (random.nextInt(25)) {
                 case 0, 1, 2, 3, 4 ->
                     write(random, writer, mayAddId(random, writer, Append.of(newRecords(random), topic.epoch())));
                 case 5, 6 -> repeat(random, writer);
@@ -122,6 +124,8 @@ public final class GrowingMap implements Activity {
                 case 11 -> appendInOldEpoch(random, writer, key);
                 case 17 -> write(random, writer, Append.of(List.of(put(key)), topic.epoch() + 1));
                 case 18 -> awaitExpiry(random, writer, key);
+                case 19, 20, 21 -> accounts.get(random, user, TOPIC, key);
+                case 22, 23, 24 -> accounts.change(random, user);
                 case 12 -> putElsewhere(random, key);
                 case 13, 14 -> writeAcrossGrowth(random, key);
                 case 15 -> appendWithVagueCondition(random, writer, key);
@@ -490,7 +494,6 @@ public final class GrowingMap implements Activity {
         long index = model.index();
         long beganMs = scene.scheduler.millis();
         List<ModelRecord> before = map.counting(key);
-        boolean spread = isSpread(key);
 
         boolean wasPresent = before.stream().anyMatch(record -> map.mayBePresent(record, beganMs));
         Reply<List<Stored>> reply = write(random, writer, append).orElse(null);
@@ -503,24 +506,65 @@ public final class GrowingMap implements Activity {
         }
         boolean holds = expected == null ? !wasPresent : wasPresent && KeyMap.isAt(last, expected);
         boolean sameOffset = expected != null && wasPresent && last.offset == expected.offset();
-        // KNOWN FAULT: an offset alone does not tell the partitions apart. The leader refuses it once for each caller,
-        // and then lets it overwrite a value. Bug: condition-holds-for-any-value.
-        boolean ambiguous = !namesLog && spread;
+        if (reply.code() == Code.REFUSED) {
+            check(
+                    (sameOffset && !namesLog && mayBeAmbiguous(last)) || map.mayRefuse(),
+                    "each error has a reason",
+                    reply::toString);
+            return;
+        }
         check(
                 holds
-                        ? reply.ok() || (reply.code() == Code.KEY_MISMATCH && ambiguous)
+                        ? reply.ok()
                         : reply.code() == Code.KEY_MISMATCH
-                                || (reply.ok()
-                                        && sameOffset
-                                        && (!namesLog
-                                                || (last.log.name.equals(expected.log()) && isOfDeletedLog(expected)))),
+                                || (reply.ok() && sameOffset && cannotTellApart(expected, last, namesLog)),
                 "a condition on a key holds for the topic",
                 () -> reply + " for " + expected + " at " + last);
     }
 
-    /** KNOWN FAULT: a condition cannot tell a log from a deleted one of the same name, and can overwrite a value that it has not seen. Bug: condition-holds-for-any-value. */
-    private boolean isOfDeletedLog(KeyMap.Found found) {
-        return copies(found.record()).stream().noneMatch(record -> record.log.exists());
+    /**
+     * keys.md: an offset alone is refused if the key "may have had the same offset in another partition". Bug: offset-alone-always-refused.
+     */
+    private boolean mayBeAmbiguous(ModelRecord newest) {
+        ModelLog first = topic.partitions().getFirst();
+        int size = topic.partitions().size();
+        boolean allAtHome = topic.hasAlwaysBeenDeclared()
+                && model.topics.redeclaredIndex(first) < 0
+                && topic.partitions().stream()
+                        .allMatch(log -> log.namedIndex == first.createdIndex
+                                && log.withoutKeysIndex < 0
+                                && log.records.values().stream()
+                                        .allMatch(record ->
+                                                model.versionAt(record.appendedIndex - 10) >= StateVersion.KEY_VERSIONS
+                                                        && (record.payload.key() == null
+                                                                || home(record.payload.key(), size)
+                                                                        .equals(log.name))));
+        return !hasLostNoPartitionSince(first.createdIndex)
+                || (!allAtHome
+                        && topic.partitions().stream()
+                                .filter(log -> !log.equals(newest.log) && newest.offset < log.end)
+                                .map(log -> log.records.get(newest.offset))
+                                .anyMatch(record -> record == null
+                                        || !record.isLive()
+                                        || newest.payload.key().equals(record.payload.key())));
+    }
+
+    /**
+     * exceptions.md: a request with an offset "refers to the log that has its name when it arrives". upgrades.md: an offset alone can miss a
+     * record that was appended before version 6, and is gone. Bug: condition-holds-for-any-value.
+     */
+    private boolean cannotTellApart(KeyMap.Found seen, ModelRecord newest, boolean namesLog) {
+        ModelRecord record = model.allLogs().stream()
+                .flatMap(log -> log.records.values().stream())
+                .filter(each -> each.payload.equals(seen.record()))
+                .findAny()
+                .orElseThrow();
+        if (namesLog) {
+            return newest.log.name.equals(seen.log()) && !record.log.equals(newest.log);
+        }
+        return topic.partitions().getFirst().namedIndex > record.appendedIndex
+                || (model.versionAt(record.appendedIndex) < StateVersion.KEY_VERSIONS
+                        && !(record.isLive() && record.log.exists()));
     }
 
     /** Returns whether a record of a key, other than the given ones, has been appended, been hidden or been removed after an index. */

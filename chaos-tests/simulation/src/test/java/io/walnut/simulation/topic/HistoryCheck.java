@@ -9,19 +9,24 @@ import io.walnut.wal.logs.StateVersion;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiPredicate;
+import java.util.stream.Stream;
 
 /** Judges one reader of the history of a key. See "The history of a key" in docs/develop/keys.md. */
 final class HistoryCheck {
     private static final String RULE = "a history has each record of its key once, in order";
 
     private final Model model;
+    private final String name;
     private final String key;
     private final List<ModelLog> logs;
     private final long beganIndex;
+    private final KeyMap map;
 
     /** For a linearizable read that begins now. */
-    HistoryCheck(Model model, String name, String key) {
+    HistoryCheck(Model model, KeyMap map, String name, String key) {
+        this.map = map;
         this.model = model;
+        this.name = name;
         this.key = key;
         this.logs = model.logsOf(name);
         this.beganIndex = model.index();
@@ -29,10 +34,15 @@ final class HistoryCheck {
 
     /**
      * @param found the oldest first
+     * @param after the record that the reader had already, or null
      * @param now the partitions at the end of the read
      * @param wanted says whether the reader has asked for a record, given the first record that it has received
      */
-    void judge(List<KeyMap.Found> found, List<ModelLog> now, BiPredicate<ModelRecord, ModelRecord> wanted) {
+    void judge(
+            List<KeyMap.Found> found,
+            ModelRecord after,
+            List<ModelLog> now,
+            BiPredicate<ModelRecord, ModelRecord> wanted) {
         if (logs.isEmpty()
                 || now.size() < logs.size()
                 || !now.subList(0, logs.size()).equals(logs)) {
@@ -71,6 +81,17 @@ final class HistoryCheck {
             }
             got.add(record);
         }
+        for (ModelRecord shown :
+                Stream.concat(Stream.ofNullable(after), got.stream()).toList()) {
+            for (ModelRecord removed : all) {
+                check(
+                        removed.log.equals(shown.log)
+                                || removed.removedIndex > beganIndex
+                                || !map.cutsOff(removed, shown),
+                        "a history has no silent gap",
+                        () -> removed + " is missing after " + shown);
+            }
+        }
         for (ModelRecord record : all) {
             boolean due = record.visibleIndex <= beganIndex && !isHeldBack(record, now, all);
             boolean passed = got.stream().anyMatch(later -> isBefore(record, later));
@@ -79,7 +100,7 @@ final class HistoryCheck {
                             || !record.isLive()
                             || !(due || passed)
                             || countsAsTrimmed(record, all)
-                            || record.wentWithAPartition(model)
+                            || (!record.log.name.equals(name) && record.wentWithAPartition(model))
                             || !wanted.test(record, got.isEmpty() ? null : got.getFirst()),
                     RULE,
                     () -> record + " is missing from " + got);
@@ -117,10 +138,10 @@ final class HistoryCheck {
     }
 
     /**
-     * keys.md: if trims "remove the newest records of a key, its older ones in other partitions count as removed, too". Bug:
+     * keys.md: if trims "remove records of a key, its older ones in other partitions count as removed, too". Bug:
      * trim-hides-newer-records.
      */
-    private static boolean countsAsTrimmed(ModelRecord record, List<ModelRecord> all) {
+    static boolean countsAsTrimmed(ModelRecord record, List<ModelRecord> all) {
         return all.stream()
                 .anyMatch(other -> !other.log.equals(record.log)
                         && other.offset < other.log.start

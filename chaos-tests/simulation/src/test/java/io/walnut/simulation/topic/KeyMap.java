@@ -10,10 +10,12 @@ import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
+import io.walnut.wal.logs.StateVersion;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Through its name, a topic's keys are one map: the last write of a key counts, in whichever partition it is, and also after a compaction,
@@ -72,7 +74,7 @@ public final class KeyMap {
                 : partitions.stream().allMatch(ModelLog::findsKeys) ? null : Code.INVALID_ARGUMENT;
         if (error != null || !reply.ok()) {
             check(
-                    reply.code() == error,
+                    reply.code() == error || (reply.code() == Code.REFUSED && mayRefuse()),
                     "each error has a reason",
                     () -> "a get of " + key + " in " + lasts + " has " + reply + ", expected " + error);
             return;
@@ -85,6 +87,26 @@ public final class KeyMap {
                         : counting.stream().anyMatch(record -> isAt(record, found) && mayBePresent(record, beganMs)),
                 "a topic's keys are one map",
                 () -> "found " + reply.value() + " for " + key + ", whose last records are " + lasts);
+    }
+
+    /** partitions.md: for numbered logs, a call "is refused if one of them may have removed a newer record". Bug: numbered-logs-refuse-gets. */
+    boolean mayRefuse() {
+        return model.version() >= StateVersion.KEY_VERSIONS
+                && !topic.isDeclared()
+                && topic.partitions().size() > 1
+                && topic.partitions().stream()
+                        .anyMatch(log ->
+                                log.start > 0 || log.records.values().stream().anyMatch(record -> !record.isLive()));
+    }
+
+    /** Returns whether a history must leave out a record, because a trim of another partition has removed a later one. */
+    boolean cutsOff(ModelRecord newer, ModelRecord older) {
+        return newer.removal == ModelRecord.Removal.TRIMMED
+                && newer.appendedIndex > older.appendedIndex
+                && Stream.of(newer.log, older.log)
+                        .allMatch(log ->
+                                log.namedIndex < newer.appendedIndex && wasRemovedAfter(newer, log.keepDeletesIndex))
+                && hides(newer, older);
     }
 
     static boolean isAt(ModelRecord record, Found found) {
@@ -140,6 +162,12 @@ public final class KeyMap {
         if (newer.lost) {
             return false;
         }
+        // upgrades.md: before version 6, "a trim or a compaction of numbered logs" can uncover an older value.
+        if (!topic.isDeclared()
+                && model.versionAt(newer.removedIndex - 10) >= StateVersion.KEY_VERSIONS
+                && newer.removedIndex > newer.log.withoutKeysIndex + 1) {
+            return true;
+        }
         long redeclaredIndex = model.topics.redeclaredIndex(newer.log);
         boolean stayed = redeclaredIndex < 0 || (topic.isDeclared() && wasRemovedAfter(newer, redeclaredIndex));
         if (newer.removal != ModelRecord.Removal.COMPACTED) {
@@ -150,8 +178,8 @@ public final class KeyMap {
                     && wasRemovedAfter(newer, model.storedTopicsIndex)
                     && wasRemovedAfter(newer, Math.max(newer.log.withoutKeysIndex, older.log.withoutKeysIndex));
         }
-        // KNOWN FAULT: in numbered logs, a trim or a compaction lets an older value return, unless a delete was copied
-        // to it. Bug: compaction-uncovers-a-value.
+        // The same two sentences apply, unless a delete was copied to the older value. Bug:
+        // compaction-uncovers-a-value.
         Write delete = newer.payload.value() == null ? writes.get(newer.payload) : null;
         return (stayed && topic.hasAlwaysBeenDeclared())
                 || (stayed && topic.isDeclared() && newer.appendedIndex > model.storedTopicsIndex)
