@@ -71,6 +71,34 @@ class KeyBench {
         }
     }
 
+    /** A get searches every partition, and none of these has enough records for a file. */
+    @Test
+    @Timeout(value = 20, unit = TimeUnit.MINUTES)
+    void manyPartitions(@TempDir Path directory) throws Exception {
+        try (Members members = new Members(1);
+                Walnut walnut = Walnut.connect(members.endpoints())) {
+            members.startAll(directory);
+            walnut.partitioned("wide").create(1000, LogSettings.KEEP_ALL.withIndexKeys(true));
+            for (int records = 50; records <= 250; records += 50) {
+                int first = 1000 * (records - 50);
+                for (int partition = 0; partition < 1000; partition++) {
+                    int from = first + 50 * partition;
+                    walnut.append(
+                            "wide/" + partition,
+                            IntStream.range(from, from + 50)
+                                    .mapToObj(i -> Record.of(key(i), new byte[10]))
+                                    .toArray(Record[]::new));
+                }
+                long[] gets = new long[200];
+                Arrays.setAll(
+                        gets,
+                        i -> nanos(() -> assertThat(walnut.get("wide", key(i))).isPresent()));
+                System.out.printf(
+                        "%d records in each of 1,000 partitions: median get %.2f ms%n", records, medianMs(gets));
+            }
+        }
+    }
+
     /** The events of each key are spread evenly over the whole log, which is the worst case. */
     @Test
     @Timeout(value = 60, unit = TimeUnit.MINUTES)

@@ -208,7 +208,7 @@ class RestTopicsTest {
     }
 
     @Test
-    void anOffsetThatTheKeyHasHadInTwoPartitionsNeedsItsPartitionOrAnotherGet() throws Exception {
+    void anOffsetThatTheKeyHasHadInTwoPartitionsNeedsItsPartition() throws Exception {
         create("moved", "{'partitions': 2, 'compact_by_key': true}");
         int home = PartitionedLog.partitionOf(bytes("k"), 2);
         walnut.append("moved/" + (1 - home), Record.of(bytes("k"), bytes("seen at offset 0")));
@@ -227,9 +227,18 @@ class RestTopicsTest {
                             "moved/" + (1 - home))
                     .expect(412, "key_mismatch");
         }
-        node.post("records/moved?key=k", "stale", "Walnut-Expected-Key-Offset", "0")
-                .expect(412, "key_mismatch");
-        node.post("records/moved?key=k", "1", "Walnut-Expected-Key-Offset", "0").expect(200);
+        for (int attempt = 0; attempt < 2; attempt++) {
+            node.post("records/moved?key=k", "stale", "Walnut-Expected-Key-Offset", "0")
+                    .expect(409, "refused");
+        }
+        node.post(
+                        "records/moved?key=k",
+                        "1",
+                        "Walnut-Expected-Key-Offset",
+                        "0",
+                        "Walnut-Expected-Key-Log",
+                        "moved/" + home)
+                .expect(200);
         node.post("records/moved?key=k", "2", "Walnut-Expected-Key-Offset", "1").expect(200);
         node.post("records/moved", "keyless", "Walnut-Expected-Offset", "1").expect(400, "invalid_argument");
     }

@@ -303,20 +303,9 @@ class TopicsByNameTest {
                         Thread.ofVirtual()::start))
                 .toList();
 
-        stale.forEach(append -> assertThatThrownBy(append::join).hasCauseInstanceOf(WalnutException.KeyMismatch.class));
+        stale.forEach(append -> assertThatThrownBy(append::join).hasCauseInstanceOf(WalnutException.Refused.class));
         assertThat(topic.get(key).orElseThrow().record().value()).asString().isEqualTo("must not be lost");
-        Await.await("a writer that gets the key again succeeds", () -> {
-            try {
-                walnut.append(
-                        "same-offset",
-                        AppendCondition.keyAt(
-                                key, topic.get(key).orElseThrow().record().offset()),
-                        put("k", "next"));
-                return true;
-            } catch (WalnutException.KeyMismatch e) {
-                return false;
-            }
-        });
+        walnut.append("same-offset", AppendCondition.keyUnchanged(key, topic.get(key)), put("k", "next"));
     }
 
     @Test

@@ -268,6 +268,19 @@ public class CommandTest {
     }
 
     @Test
+    void forgottenKeysAndVersionsOfKeysNeedVersion6() throws Exception {
+        var versions = new KeyChecks.Versions(List.of(new KeyChecks.VersionedKey(7, true)), 9, 0, 3);
+        var item = new Command.AppendItem(1, 0, 0, 0, 1, 0, ByteBuffer.allocate(1));
+        for (Command command : List.of(
+                new Command.Compact(1, 2, 3, Compaction.NONE, 4),
+                new Command.Append(5, List.of(item.withKeys(new KeyChecks(null, null, null, null, 8, null)))),
+                new Command.Append(5, List.of(item.withKeys(new KeyChecks(null, null, null, null, 0, versions)))))) {
+            assertThat(Command.decode(command.encode())).isEqualTo(command);
+            assertThat(command.stateVersion()).isEqualTo(6);
+        }
+    }
+
+    @Test
     void theCommandsOfVersion2HaveTheBytesOfTheFormat() {
         assertThat(hex(new Command.Upgrade(2))).isEqualTo("010b0200000000000000");
         assertThat(hex(new Command.Transaction(6, List.of(), List.of(new Command.CursorMove(1, "r", 2, 3, 4)))))

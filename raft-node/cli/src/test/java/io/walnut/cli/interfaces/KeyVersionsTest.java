@@ -1,0 +1,383 @@
+package io.walnut.cli.interfaces;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.common.collect.Streams;
+import io.walnut.client.AppendCondition;
+import io.walnut.client.LogAppend;
+import io.walnut.client.LogSettings;
+import io.walnut.client.PartitionedLog;
+import io.walnut.client.Record;
+import io.walnut.client.TopicRecord;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.node.Members;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.testing.Await;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Conditions on the versions and offsets of keys, and histories whose records are trimmed, through all interfaces. */
+@Tag("full")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class KeyVersionsTest {
+    private static final LogSettings COMPACTED =
+            LogSettings.KEEP_ALL.withCompactByKey(true).withKeepDeletes(Duration.ofMillis(1));
+    private static final LogSettings INDEXED = LogSettings.KEEP_ALL.withIndexKeys(true);
+    private static final byte[] KEY = "k".getBytes(UTF_8);
+    private static final int HOME = PartitionedLog.partitionOf(KEY, 2);
+
+    private AllPorts ports;
+    private Walnut walnut;
+
+    @BeforeAll
+    void start(@TempDir Path directory) throws Exception {
+        ports = new AllPorts(directory, 1);
+        walnut = ports.java;
+    }
+
+    @AfterAll
+    void stop() {
+        ports.close();
+    }
+
+    private static Record put(String key, String value) {
+        return Record.of(key.getBytes(UTF_8), value.getBytes(UTF_8));
+    }
+
+    private String version(String name, String key) {
+        return walnut.getVersioned(name, key.getBytes(UTF_8)).version();
+    }
+
+    private boolean holds(String name, String version) {
+        try {
+            walnut.append(name, AppendCondition.keyUnchanged(version), put("witness", "x"));
+            return true;
+        } catch (WalnutException.KeyMismatch e) {
+            return false;
+        }
+    }
+
+    private static List<String> values(Iterable<TopicRecord> records) {
+        return Streams.stream(records)
+                .map(each -> each.record().isDelete()
+                        ? "delete"
+                        : new String(each.record().value(), UTF_8))
+                .toList();
+    }
+
+    private void compactAway(String log) {
+        Await.await("the key is gone", () -> {
+            walnut.compact(log);
+            try (var reader = walnut.read(log, walnut.describe(log).startOffset())) {
+                return Streams.stream(reader)
+                        .noneMatch(record -> Arrays.equals(record.key().orElse(null), KEY));
+            }
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aVersionSurvivesWhatHappensToOtherKeys(boolean present) {
+        String name = "others-" + present;
+        walnut.partitioned(name).create(1, COMPACTED);
+        walnut.append(name, put("old", "1"), put("kept", "1"));
+        if (present) {
+            walnut.append(name, put("k", "1"));
+        }
+        String seen = version(name, "k");
+
+        walnut.append(name, put("busy", "1"));
+        walnut.append(name, put("busy", "2"));
+        walnut.compact(name + "/0");
+        walnut.trim(name + "/0", 1);
+        walnut.partitioned(name).grow(3);
+
+        assertThat(holds(name, seen)).isTrue();
+        assertThat(version(name, "k").equals(seen)).isEqualTo(present);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"nothing", "compaction", "trim", "partition", "index"})
+    void anAbsentKeyHasAnotherVersionAfterItWasWrittenAndDeleted(String removal) {
+        String name = "absent-" + removal;
+        String other = name + "/1";
+        walnut.partitioned(name).create(2, COMPACTED);
+        String seen = version(name, "k");
+
+        walnut.append(other, put("k", "came"), Record.delete(KEY));
+        switch (removal) {
+            case "compaction" -> compactAway(other);
+            case "trim" -> walnut.trim(other, 2);
+            case "partition" -> walnut.forceDelete(other);
+            case "index" -> {
+                walnut.alter(other, LogSettings.UNCHANGED.withCompactByKey(false));
+                walnut.trim(other, 2);
+                walnut.alter(other, LogSettings.UNCHANGED.withCompactByKey(true));
+            }
+            default -> {}
+        }
+
+        try (Walnut fresh = ports.members.client().build()) {
+            assertThatThrownBy(() -> fresh.append(name, AppendCondition.keyUnchanged(seen), put("k", "stale")))
+                    .isInstanceOf(WalnutException.KeyMismatch.class);
+            fresh.append(name, AppendCondition.keyUnchanged(version(name, "k")), put("k", "new"));
+        }
+    }
+
+    @Test
+    void aVersionDoesNotHoldInANewLogOfTheSameName() {
+        walnut.createLog("again", COMPACTED);
+        String absent = version("again", "never");
+        walnut.append("again", put("k", "100"));
+        Optional<TopicRecord> seen = walnut.partitioned("again").get(KEY);
+
+        walnut.delete("again");
+        walnut.createLog("again", COMPACTED);
+        walnut.append("again", put("k", "5"));
+
+        assertThat(holds("again", absent)).isFalse();
+        assertThatThrownBy(() -> walnut.append("again", AppendCondition.keyUnchanged(KEY, seen), put("k", "90")))
+                .isInstanceOfSatisfying(
+                        WalnutException.KeyMismatch.class,
+                        e -> assertThat(e.keyOffset()).hasValue(0));
+    }
+
+    @Test
+    void aVersionDoesNotHoldInARestoredCluster(@TempDir Path directory) throws Exception {
+        try (var restored = new Members(1)) {
+            walnut.createLog("restored", COMPACTED);
+            ports.cli("", "backup create " + directory.resolve("backup"));
+            walnut.append("restored", put("k", "100"));
+            String seen = version("restored", "k");
+            var files = ports.cli("restore " + directory.resolve("backup") + " --dir " + directory.resolve("new")
+                            + " --peers " + restored.peers())
+                    .get("files");
+            restored.start(1, NodeConfig.load(Path.of(files.get(0).asText()), Map.of(), Map.of()));
+            restored.awaitReady();
+
+            try (Walnut other = Walnut.connect(restored.endpoints())) {
+                other.append("restored", put("k", "5"));
+                assertThatThrownBy(() -> other.append("restored", AppendCondition.keyUnchanged(seen), put("k", "90")))
+                        .isInstanceOf(WalnutException.KeyMismatch.class);
+            }
+        }
+    }
+
+    @Test
+    void aTransferChecksBothAccountsInOneCall() {
+        walnut.partitioned("bank").create(4, COMPACTED);
+        String ann = version("bank", "ann");
+        String bob = version("bank", "bob");
+        LogAppend transfer = LogAppend.to("bank", put("ann", "-5"), put("bob", "5"));
+        walnut.append("bank", put("bob", "1"));
+
+        assertThatThrownBy(() -> walnut.appendAll(List.of(transfer.onlyIf(AppendCondition.keyUnchanged(ann, bob)))))
+                .isInstanceOf(WalnutException.KeyMismatch.class)
+                .hasMessageContaining("condition 2");
+        assertThat(walnut.get("bank", "ann".getBytes(UTF_8))).isEmpty();
+
+        var once = AppendCondition.keyUnchanged(ann, version("bank", "bob")).withIdempotencyKey("t-1");
+        assertThat(walnut.appendAll(List.of(transfer.onlyIf(once))).getFirst().duplicate())
+                .isFalse();
+        assertThat(walnut.appendAll(List.of(transfer.onlyIf(once))).getFirst().duplicate())
+                .isTrue();
+    }
+
+    @Test
+    void aMistypedVersionIsNoConditionOnAnotherKey() {
+        walnut.createLog("typed", COMPACTED);
+        String seen = version("typed", "k");
+
+        for (int cut = 1; cut < seen.length(); cut++) {
+            String part = seen.substring(0, cut);
+            assertThatThrownBy(() -> holds("typed", part)).hasMessageContaining("expected the whole version");
+        }
+        String[] many = IntStream.range(0, 101).mapToObj(_ -> seen).toArray(String[]::new);
+        assertThatThrownBy(() -> walnut.append("typed", AppendCondition.keyUnchanged(many), put("k", "v")))
+                .hasMessageContaining("the limit is 100");
+    }
+
+    @Test
+    void httpHasTheVersionAsEntityTag() throws Exception {
+        walnut.partitioned("web").create(2, INDEXED);
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            String absent = send(http, "keys/web?key=k", null)
+                    .headers()
+                    .firstValue("etag")
+                    .orElseThrow();
+            String other = send(http, "history/web?key=j", null)
+                    .headers()
+                    .firstValue("etag")
+                    .orElseThrow();
+
+            assertThat(send(http, "records/web?key=k", absent + ", W/" + other).statusCode())
+                    .isEqualTo(200);
+            assertThat(send(http, "records/web?key=k", other + "," + absent).statusCode())
+                    .isEqualTo(412);
+            assertThat(send(http, "records/web?key=k", "*").statusCode()).isEqualTo(400);
+            assertThat(send(http, "history/web?key=k", null).headers().firstValue("etag"))
+                    .hasValue('"' + version("web", "k") + '"');
+        }
+    }
+
+    /** Appends if there is a condition. */
+    private HttpResponse<String> send(HttpClient http, String target, String ifMatch) throws Exception {
+        var request = HttpRequest.newBuilder(
+                URI.create("http://127.0.0.1:" + ports.members.port(1, "rest") + "/v1/" + target));
+        if (ifMatch != null) {
+            request.header("If-Match", ifMatch).POST(HttpRequest.BodyPublishers.ofString("v"));
+        }
+        return http.send(request.build(), HttpResponse.BodyHandlers.ofString());
+    }
+
+    @Test
+    void theCommandLinePrintsAndTakesVersions() throws Exception {
+        walnut.createLog("shell", COMPACTED);
+        AllPorts.Run absent = ports.run("", "get shell k --print-version");
+        assertThat(absent.code()).isEqualTo(8);
+        String append = "append shell --key k --if-version " + absent.out().strip();
+
+        ports.cli("1\n", append);
+
+        assertThat(ports.run("2\n", append).code()).isEqualTo(6);
+        assertThat(ports.cli("", "get shell k --print-version")).isEqualTo(version("shell", "k") + "\n1\n");
+        assertThat(ports.cli("get shell k").get("version").asText()).isEqualTo(version("shell", "k"));
+    }
+
+    @Test
+    void theVersionOfAHistoryNoticesEventsThatEndWithADelete() {
+        walnut.createLog("orders", INDEXED);
+        for (int round = 0; round < 2; round++) {
+            String seen = walnut.history("orders", KEY).all().version();
+            assertThat(holds("orders", seen)).isTrue();
+
+            walnut.append("orders", put("k", "placed"), Record.delete(KEY));
+
+            assertThat(holds("orders", seen)).isFalse();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"trim", "compaction", "partition"})
+    void anOffsetAloneIsRefusedEvenIfTheOtherRecordIsGone(String removal) {
+        String name = "alone-" + removal;
+        walnut.partitioned(name).create(3, COMPACTED);
+        walnut.append(name + "/2", put("k", "seen"));
+        switch (removal) {
+            case "trim" -> walnut.trim(name + "/2", 1);
+            case "partition" -> walnut.forceDelete(name + "/2");
+            default -> {
+                walnut.append(name + "/2", Record.delete(KEY));
+                compactAway(name + "/2");
+            }
+        }
+        walnut.append(name + "/0", put("k", "must not be lost"));
+
+        assertThatThrownBy(() -> walnut.append(name, AppendCondition.keyAt(KEY, 0), put("k", "stale")))
+                .isInstanceOf(WalnutException.Refused.class)
+                .hasMessageContaining("give the key's version");
+    }
+
+    @Test
+    void anOffsetAloneIsEnoughWhileAllKeysAreAtHome() {
+        walnut.partitioned("home").create(2, COMPACTED);
+        String neighbour = IntStream.range(0, 100)
+                .mapToObj(Integer::toString)
+                .filter(key -> PartitionedLog.partitionOf(key.getBytes(UTF_8), 2) != HOME)
+                .findFirst()
+                .orElseThrow();
+        walnut.append("home", put(neighbour, "1"));
+        walnut.trim("home/" + (1 - HOME), 1);
+        walnut.append("home", put("k", "1"));
+
+        assertThat(walnut.append("home", AppendCondition.keyAt(KEY, 0), put("k", "2"))
+                        .firstOffset())
+                .isEqualTo(1);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aTrimOfOnePartitionLeavesNoGapInAHistory(boolean beginsWithDelete) {
+        String name = "gap-" + beginsWithDelete;
+        walnut.partitioned(name).create(2, INDEXED);
+        walnut.append(name + "/0", beginsWithDelete ? Record.delete(KEY) : put("k", "e1"));
+        walnut.append(name + "/1", put("k", "e2"));
+        walnut.append(name + "/0", put("k", "e3"));
+        walnut.append(name + "/1", put("k", "e4"));
+
+        walnut.trim(name + "/1", 1);
+
+        var history = walnut.history(name, KEY);
+        assertThat(values(history.all())).containsExactly("e3", "e4");
+        assertThat(values(history.readBackwards())).containsExactly("e4", "e3");
+        assertThatThrownBy(() -> history.readAfter(name + "/0", 0).next())
+                .isInstanceOf(WalnutException.OffsetTrimmed.class);
+        assertThat(values(history.readAfter(name + "/0", 1))).containsExactly("e4");
+        assertThat(walnut.history(name + "/0", KEY).all())
+                .as("a partition on its own")
+                .hasSize(2);
+    }
+
+    @Test
+    void anUndeletedPartitionBringsTheWholeHistoryBack() {
+        walnut.partitioned("back").create(2, INDEXED);
+        walnut.append("back/0", put("k", "e1"));
+        walnut.append("back/1", put("k", "e2"));
+        walnut.forceDelete("back/1");
+        assertThat(walnut.history("back", KEY).all()).isEmpty();
+
+        ports.cli("", "log undelete back/1");
+
+        assertThat(values(walnut.history("back", KEY).all())).containsExactly("e1", "e2");
+    }
+
+    @Test
+    void numberedLogsRefuseAGetThatMayReturnAnOlderValue() {
+        for (int number = 0; number < 2; number++) {
+            walnut.createLog("numbered/" + number, INDEXED);
+            walnut.append("numbered/" + number, put("k", "v" + number));
+        }
+        walnut.trim("numbered/1", 1);
+
+        assertThatThrownBy(() -> walnut.get("numbered", KEY)).hasMessageContaining("walnut log declare numbered");
+        assertThatThrownBy(() -> walnut.history("numbered", KEY).all()).isInstanceOf(WalnutException.Refused.class);
+        walnut.append("numbered/0", put("k", "newer"));
+        assertThat(walnut.get("numbered", KEY).orElseThrow().value()).asString().isEqualTo("newer");
+    }
+
+    @Test
+    void aChangeOfTheSettingsKeepsTheOrderWithinAnAppend() {
+        String home = "switched/" + HOME;
+        String other = "switched/" + (1 - HOME);
+        walnut.partitioned("switched")
+                .create(2, LogSettings.KEEP_ALL.withCompactByKey(true).withMinCompactionLag(Duration.ofDays(1)));
+        walnut.appendAll(List.of(LogAppend.to(home, put("k", "new")), LogAppend.to(other, Record.delete(KEY))));
+        walnut.alter("switched", LogSettings.UNCHANGED.withCompactByKey(false).withIndexKeys(true));
+        assertThat(walnut.get("switched", KEY)).isPresent();
+        assertThat(values(walnut.history("switched", KEY).all())).containsExactly("delete", "new");
+
+        walnut.appendAll(List.of(LogAppend.to(home, put("k", "gone")), LogAppend.to(other, Record.delete(KEY))));
+        walnut.alter("switched", LogSettings.UNCHANGED.withCompactByKey(true));
+        assertThat(walnut.get("switched", KEY)).isEmpty();
+    }
+}
