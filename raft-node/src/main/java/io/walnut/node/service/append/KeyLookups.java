@@ -2,6 +2,7 @@ package io.walnut.node.service.append;
 
 import io.walnut.node.keys.IdempotencyLog;
 import io.walnut.node.keys.KeyPartitions;
+import io.walnut.node.keys.KeyVersion;
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
@@ -12,6 +13,7 @@ import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.task.Environment;
+import io.walnut.text.Printable;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
@@ -50,6 +52,7 @@ public final class KeyLookups {
 
     private static final long CONDITION_MEMORY_NANOS = TimeUnit.MINUTES.toNanos(10);
     private static final int SLOTS = 1024;
+    private static final int MAX_QUOTED = 100;
 
     private final Environment environment;
     private final LogReplica replica;
@@ -84,8 +87,7 @@ public final class KeyLookups {
         }
         ByteBuffer key = keys.conditionKey();
         List<KeyVersion> seen = parse(keys.versions());
-        boolean hasVersion = seen.stream()
-                .anyMatch(version -> version.key().asReadOnlyByteBuffer().equals(key));
+        boolean hasVersion = seen.stream().anyMatch(version -> version.key().equals(key));
         Found found = key == null || hasVersion ? null : find(call, log, topic, key, keys);
         String id = keys.idempotencyKey();
         int own = batch.count() - (part == null ? 0 : part.copies());
@@ -149,7 +151,10 @@ public final class KeyLookups {
         }
         List<KeyVersion> parsed = new ArrayList<>();
         for (String text : texts) {
-            parsed.add(KeyVersion.parse(text));
+            parsed.add(KeyVersion.parse(text)
+                    .orElseThrow(() -> ServiceException.invalid("the version of the key is "
+                            + Printable.quoted(text.substring(0, Math.min(text.length(), MAX_QUOTED)))
+                            + "; expected the whole version that a get or a history has returned")));
         }
         return parsed;
     }
@@ -168,7 +173,7 @@ public final class KeyLookups {
             LogSeries series = ofTopic && topic != null
                     ? new LogSeries(topic.name(), topic.id(), topic.partitions())
                     : new LogSeries(log.name(), log.id(), 0);
-            ByteBuffer key = version.key().asReadOnlyByteBuffer();
+            ByteBuffer key = version.key();
             checked.add(new KeyChecks.VersionedKey(KeyChecks.fingerprint(key), ofTopic));
             LogCatalog.authorize(call, ServiceOperation.READ, series, 0);
             prepare(topics.logs(series), key, deadlineNanos);

@@ -1,6 +1,6 @@
 package io.walnut.node.service.append;
 
-import com.google.protobuf.ByteString;
+import io.walnut.node.keys.KeyVersion;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.BatchLocation;
@@ -80,7 +80,7 @@ public final class KeyVersions {
                         newest == null ? 0 : newest.log().id(),
                         newest == null ? 0 : newest.offset(),
                         newest != null && newest.live() ? KeyVersion.PRESENT : start.seenLsn,
-                        ByteString.copyFrom(key.duplicate())));
+                        key.duplicate()));
     }
 
     /** Returns whether nothing has been written to a key between a version and a lookup. */

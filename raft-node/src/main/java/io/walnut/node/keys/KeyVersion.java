@@ -1,14 +1,13 @@
-package io.walnut.node.service.append;
+package io.walnut.node.keys;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
-import io.walnut.node.service.call.ServiceException;
-import io.walnut.text.Printable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.Base64;
+import java.util.Optional;
 import java.util.zip.CRC32C;
 
 /**
@@ -22,14 +21,18 @@ import java.util.zip.CRC32C;
  * @param seenLsn {@link #PRESENT}, or for an absent key, the entry up to which the reader has seen all records
  */
 public record KeyVersion(
-        long cluster, long scope, long generation, long logId, long offset, long seenLsn, ByteString key) {
+        long cluster, long scope, long generation, long logId, long offset, long seenLsn, ByteBuffer key) {
     /** The record of a present key identifies it, so its version is the same for all readers. */
-    static final long PRESENT = -2;
+    public static final long PRESENT = -2;
 
     private static final int FORMAT = 1;
-    private static final int MAX_QUOTED = 100;
 
-    boolean isOfTopic() {
+    @Override
+    public ByteBuffer key() {
+        return key.duplicate();
+    }
+
+    public boolean isOfTopic() {
         return scope < 0;
     }
 
@@ -48,7 +51,7 @@ public record KeyVersion(
             for (long number : new long[] {scope, generation, logId, offset, seenLsn}) {
                 out.writeSInt64NoTag(number);
             }
-            out.writeBytesNoTag(key);
+            out.writeBytesNoTag(ByteString.copyFrom(key()));
             out.flush();
             out.writeFixed32NoTag(checksum(bytes.toByteString().asReadOnlyByteBuffer()));
             out.flush();
@@ -60,8 +63,8 @@ public record KeyVersion(
                 .encodeToString(bytes.toByteString().toByteArray());
     }
 
-    /** The checksum keeps a mistyped text from becoming a condition on another key. */
-    public static KeyVersion parse(String text) throws ServiceException {
+    /** Returns empty if the text is no version. The checksum keeps a mistyped one from becoming a condition on another key. */
+    public static Optional<KeyVersion> parse(String text) {
         try {
             byte[] bytes = Base64.getUrlDecoder().decode(text);
             CodedInputStream in = CodedInputStream.newInstance(bytes);
@@ -73,17 +76,15 @@ public record KeyVersion(
                         in.readSInt64(),
                         in.readSInt64(),
                         in.readSInt64(),
-                        in.readBytes());
+                        in.readBytes().asReadOnlyByteBuffer());
                 if (checksum(ByteBuffer.wrap(bytes, 0, in.getTotalBytesRead())) == in.readFixed32() && in.isAtEnd()) {
-                    return version;
+                    return Optional.of(version);
                 }
             }
+            return Optional.empty();
         } catch (IOException | IllegalArgumentException e) {
-            // The message below covers every cause.
+            return Optional.empty();
         }
-        throw ServiceException.invalid("the version of the key is "
-                + Printable.quoted(text.substring(0, Math.min(text.length(), MAX_QUOTED)))
-                + "; expected the whole version that a get or a history has returned");
     }
 
     private static int checksum(ByteBuffer bytes) {

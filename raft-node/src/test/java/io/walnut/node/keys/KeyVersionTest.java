@@ -1,29 +1,27 @@
-package io.walnut.node.service.append;
+package io.walnut.node.keys;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.protobuf.ByteString;
+import java.nio.ByteBuffer;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class KeyVersionTest {
     @Test
-    void aVersionComesBackAsItWasAndAChangedCharacterIsRefused() throws Exception {
+    void aVersionComesBackAsItWasAndAChangedCharacterIsRefused() {
         var random = new Random(1);
         for (int round = 0; round < 2000; round++) {
             byte[] key = new byte[random.nextInt(1 + random.nextInt(300))];
             random.nextBytes(key);
             long[] n = random.longs(6).map(each -> each >> random.nextInt(64)).toArray();
-            var version = new KeyVersion(n[0], n[1], n[2], n[3], n[4], n[5], ByteString.copyFrom(key));
+            var version = new KeyVersion(n[0], n[1], n[2], n[3], n[4], n[5], ByteBuffer.wrap(key));
             String text = version.text();
             assertThat(text).matches("A[\\w-]+");
-            assertThat(KeyVersion.parse(text)).isEqualTo(version);
+            assertThat(KeyVersion.parse(text)).hasValue(version);
 
             char[] changed = text.toCharArray();
             changed[random.nextInt(changed.length - 1)] += (char) random.nextInt(1, 200);
-            assertThatThrownBy(() -> KeyVersion.parse(new String(changed)))
-                    .hasMessageContaining("expected the whole version");
+            assertThat(KeyVersion.parse(new String(changed))).isEmpty();
         }
     }
 }
