@@ -210,8 +210,16 @@ public abstract sealed class ServiceException extends Exception {
         /** For {@link Code#OUT_OF_SEQUENCE} of a single batch: whether the log has never seen the producer, or has forgotten it. */
         public final boolean unknownProducer;
 
+        /** For {@link Code#OUT_OF_SEQUENCE} of a batch that was stamped for another log: the log that has the name now. */
+        public final long logId;
+
         private Rejected(Result.Rejection rejection, long writerEpoch, boolean unknownProducer) {
+            this(rejection, writerEpoch, unknownProducer, 0);
+        }
+
+        private Rejected(Result.Rejection rejection, long writerEpoch, boolean unknownProducer, long logId) {
             super(codeOf(rejection.reason()), rejection.message() + advice(rejection.reason()));
+            this.logId = logId;
             this.reason = rejection.reason();
             this.unknownProducer = unknownProducer;
             this.startOffset = rejection.startOffset();
@@ -369,6 +377,13 @@ public abstract sealed class ServiceException extends Exception {
 
     public static ServiceException unknownProducer(Result.Rejection rejection) {
         return new Rejected(rejection, 0, true);
+    }
+
+    /** For a batch whose producer stamp has the id of another log. */
+    public static ServiceException stampedForAnotherLog(String message, LogInfo found) {
+        var rejection =
+                new Result.Rejection(Result.Reason.OUT_OF_SEQUENCE, message, found.startOffset(), found.endOffset(), 0);
+        return new Rejected(rejection, 0, true, found.id());
     }
 
     /** See {@code KnownProducers.isAmbiguous}. */

@@ -136,6 +136,11 @@ public final class DeletedLogs {
         return result;
     }
 
+    /** Returns the logs that an undelete of this id would bring back. */
+    List<LogState> logsOf(long id) {
+        return Optional.ofNullable(deletionOf(id)).map(recoverable::get).orElse(List.of());
+    }
+
     private @Nullable Deletion deletionOf(long id) {
         LogState log = state.byId.stored(id);
         Deletion deletion = log == null ? null : log.deletion();
