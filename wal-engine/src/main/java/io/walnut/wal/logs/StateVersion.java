@@ -136,6 +136,9 @@ public final class StateVersion {
     /** A log stores where it ended when an undelete or a restore returned it. Under another name, its unnamed producers begin again. */
     public static final int RETURNED_LOGS = 6;
 
+    /** An undelete renews the locks of jobs, and a lock that a restore has copied uses no attempt. */
+    public static final int RETURNED_LOCKS = 6;
+
     /** Every member can skip an entry that the group has decided not to apply. */
     public static final int SKIPPED_ENTRIES = 6;
 

@@ -386,16 +386,14 @@ final class ShareConsumer {
                             .filter(connection.server.node()::equals)
                             .isPresent()
                     && now().timeMs < asked.timeMs + 1000;
-            Collection<Lock> locks = List.copyOf(held.values());
+            // The locks in a deleted log wait for its undelete, which the model of the queues judges.
+            Collection<Lock> locks = held.values().stream()
+                    .filter(lock -> lock.record.log.exists() && lock.record.log.namedIndex <= asked.index)
+                    .toList();
             // A release is all or nothing in each partition.
-            // KNOWN FAULT: the locks of a deleted log can be neither released nor renewed. Bug: locks-not-renewed.
             check(
                     !undisturbed
-                            || !locks.stream()
-                                    .allMatch(lock -> isUndisturbedSince(lock.asked)
-                                            && lock.record.isLive()
-                                            && lock.record.log.exists()
-                                            && lock.record.log.namedIndex <= asked.index)
+                            || !locks.stream().allMatch(lock -> isUndisturbedSince(lock.asked) && lock.record.isLive())
                             || locks.stream().noneMatch(this::isStillLocked),
                     "the end of a session releases its records",
                     locks::toString);

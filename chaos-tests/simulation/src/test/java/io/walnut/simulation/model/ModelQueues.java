@@ -275,8 +275,14 @@ public final class ModelQueues {
         }
     }
 
-    /** KNOWN FAULT: an undelete does not renew the locks, and neither has a leader that was elected while the log was deleted. Bug: locks-not-renewed. */
-    void undeleted(ModelLog log) {
+    /** queues.md: "An undelete renews the locks in the same way." */
+    void undeleted(ModelLog log, long timeMs) {
+        if (timeMs != 0) {
+            of(log).forEach(name -> renew(new Key(log.id, name), timeMs));
+            return;
+        }
+        // upgrades.md: before version 6, "an undelete renews no locks". Bug: undelete-renews-no-locks.
+        check(model.versionAtElection() < 6, "an undelete renews all locks", () -> log.name);
         of(log).forEach(name -> queues.get(new Key(log.id, name)).renewedTerm = model.term());
     }
 

@@ -500,8 +500,19 @@ public sealed interface Command {
      *
      * @param keepsExpired whether to remove its limit on the age of records
      * @param staysOpen whether to remove the idle time after which it is sealed
+     * @param timestampMs the time from which the locks of its jobs are renewed; 0 leaves them as they are
      */
-    record Undelete(long id, String name, boolean keepsExpired, boolean staysOpen) implements Command {
+    record Undelete(long id, String name, boolean keepsExpired, boolean staysOpen, long timestampMs)
+            implements Command {
+        public Undelete(long id, String name, boolean keepsExpired, boolean staysOpen) {
+            this(id, name, keepsExpired, staysOpen, 0);
+        }
+
+        /** Returns the same command with a time. */
+        public Undelete renewingLocks(long nowMs) {
+            return new Undelete(id, name, keepsExpired, staysOpen, nowMs);
+        }
+
         /** Returns the settings that change. */
         public Map<Setting, Long> changes() {
             Map<Setting, Long> changes = new EnumMap<>(Setting.class);
@@ -744,6 +755,7 @@ public sealed interface Command {
             case ConfigureSeries configure
             when configure.changes().containsKey(Setting.INDEX_KEYS) -> StateVersion.KEY_HISTORY;
             case DeclareTopic _, FenceTopic _, ConfigureTopicQueue _, MoveTopicCursor _ -> StateVersion.STORED_TOPICS;
+            case Undelete undelete when undelete.timestampMs() != 0 -> StateVersion.RETURNED_LOCKS;
             case SoftDelete _, Undelete _, Purge _ -> StateVersion.SOFT_DELETES;
             case Import _, ImportState _, ImportKeys _, FinishRestore _ -> StateVersion.WHOLE_RESTORES;
             case MarkBackup _ -> StateVersion.BACKUP_MARKS;

@@ -238,6 +238,9 @@ final class CommandDecoder {
                 yield new Compact(
                         first, keepDeletesMs, bytes.i64(), compaction, positive("the forgotten end", bytes.i64()));
             }
+            case 70 ->
+                new Command.Undelete(
+                        first, bytes.string(), flag(bytes), flag(bytes), positive("the time", bytes.i64()));
             default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };
     }

@@ -290,7 +290,7 @@ public final class LogStateMachine {
                     long nowMs = advanceTime(delete.timestampMs());
                     yield series.withLogs(delete.series(), logs -> deleted.softDelete(logs, delete, nowMs));
                 }
-                case Command.Undelete undelete -> deleted.undelete(undelete);
+                case Command.Undelete undelete -> undelete(undelete);
                 case Command.Purge purge -> deleted.purge(purge);
                 case Command.MarkBackup(BackupMark mark) -> backups.apply(lsn, mark);
                 case Command.Import imported ->
@@ -350,6 +350,20 @@ public final class LogStateMachine {
         } finally {
             byId.heap.settle();
         }
+    }
+
+    /** No consumer could extend a lock while its log was deleted. */
+    private Result undelete(Command.Undelete undelete) {
+        if (undelete.timestampMs() == 0) {
+            return deleted.undelete(undelete);
+        }
+        long _ = advanceTime(undelete.timestampMs());
+        List<LogState> logs = deleted.logsOf(undelete.id());
+        Result result = deleted.undelete(undelete);
+        if (result instanceof Result.Done) {
+            logs.forEach(log -> queues.renewLocks(log, undelete.timestampMs()));
+        }
+        return result;
     }
 
     private Result skip(Command.SkipOffsets skip) {

@@ -73,6 +73,20 @@ final class QueueCommands {
         return new Result.Queues(outcomes);
     }
 
+    /** Renews the locks in all queues of a log that exists. */
+    void renewLocks(LogState log, long nowMs) {
+        for (String name : log.queues().keySet()) {
+            Result _ = change(log.id, name, nowMs, (_, queue) -> queue.renewLocks(nowMs));
+        }
+    }
+
+    /** For a restored log. It has a new id, so no receipt can settle its locked jobs. */
+    static void excuseLocks(LogState log) {
+        synchronized (log) {
+            log.queues().values().forEach(JobQueue::excuseLocks);
+        }
+    }
+
     // The following methods return a rejection if they have changed nothing, or null on success.
 
     @Nullable

@@ -3,6 +3,7 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.image.ImageReader;
@@ -104,6 +105,9 @@ record RestoreCommands(LogStateMachine state) {
                                 sources.get(number),
                                 timeMs -> Math.clamp(state.storedTime(timeMs), 0, state.lastTimestampMs()));
                         log.limitTo(state.version());
+                        if (state.version() >= StateVersion.RETURNED_LOCKS) {
+                            QueueCommands.excuseLocks(log);
+                        }
                         log.setKeyScopes(Stream.concat(log.keyScopes().stream(), Stream.of(logs.getFirst().id))
                                 .toList());
                     }

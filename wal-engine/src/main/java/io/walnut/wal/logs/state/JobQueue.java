@@ -234,7 +234,15 @@ public final class JobQueue {
      * the consumer does not return, the job may not be to blame, so the attempt does not count.
      */
     public void renewLocks(long nowMs) {
-        long untilMs = Compaction.after(nowMs, Math.min(settings.lockMs(), GRACE_MS));
+        renewUntil(Compaction.after(nowMs, Math.min(settings.lockMs(), GRACE_MS)));
+    }
+
+    /** Lets the locks expire without using an attempt, because their consumers cannot return. */
+    public void excuseLocks() {
+        renewUntil(Long.MIN_VALUE);
+    }
+
+    private void renewUntil(long untilMs) {
         for (JobRange range : ranges()) {
             if (range.isLocked()) {
                 remove(range);

@@ -9,6 +9,7 @@ import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.command.Settlement;
 import io.walnut.wal.logs.command.Settlement.Outcome;
@@ -16,6 +17,7 @@ import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.JobQueue;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -80,6 +82,40 @@ class QueueCommandsTest {
         assertThat(List.of(info().offset(), info().depth())).containsExactly(0L, 1_000_000L);
         settle(stuck, Outcome.ACK);
         assertThat(info().offset()).isEqualTo(1_000_001);
+    }
+
+    private JobRange lastAttemptAfterAnUndelete(String name) {
+        use(new QueueRequest.Configure(LOG, "q", new QueueSettings(1000, 1, 100, 0, "dead"), 0));
+        JobRange job = take(1).getFirst();
+        logs.apply(new Command.SoftDelete(nowMs, new LogSeries("jobs", LOG, 0), Command.ANY_OFFSET));
+        nowMs += 60_000;
+        logs.apply(new Command.Undelete(LOG, name, false, false).renewingLocks(nowMs));
+        return job;
+    }
+
+    @Test
+    void anUndeleteWithATimeNeedsVersionSix() throws Exception {
+        var undelete = new Command.Undelete(1, "u", true, false, 5);
+        byte[] bytes = HexFormat.of().parseHex("0146" + "0100000000000000" + "010075" + "0100" + "0500000000000000");
+        assertThat(undelete.encode()).isEqualTo(ByteBuffer.wrap(bytes));
+        assertThat(Command.decode(ByteBuffer.wrap(bytes))).isEqualTo(undelete);
+        assertThat(undelete.stateVersion()).isEqualTo(6);
+    }
+
+    @Test
+    void anUndeleteGivesAConsumerTimeToReturn() {
+        JobRange job = lastAttemptAfterAnUndelete("jobs");
+        nowMs += 999;
+        assertThat(info().locked()).isEqualTo(1);
+        assertThat(settle(job, Outcome.ACK)).isTrue();
+    }
+
+    @Test
+    void aLockThatExpiresAfterAnUndeleteUsesNoAttempt() {
+        JobRange job = lastAttemptAfterAnUndelete("renamed");
+        nowMs += 1000;
+        assertThat(logs.state.queues().dead(nowMs, 1)).isEmpty();
+        assertThat(take(1)).extracting(JobRange::from, JobRange::attempts).containsExactly(tuple(job.from(), 1));
     }
 
     @Test

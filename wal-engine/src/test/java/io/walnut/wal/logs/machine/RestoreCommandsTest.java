@@ -2,7 +2,9 @@ package io.walnut.wal.logs.machine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.tuple;
 
+import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
@@ -56,6 +58,18 @@ class RestoreCommandsTest {
             apply(state, new Command.ImportState(source + 2, 0, ByteBuffer.wrap(change.apply(bytes))));
         }
         return apply(state, new Command.FinishRestore(WORKING, "u", false));
+    }
+
+    @Test
+    void aLockThatARestoreHasCopiedUsesNoAttempt() throws Exception {
+        LogStateMachine state = beforeTheLastStep();
+        finish(state, bytes -> bytes);
+
+        var take = new QueueRequest.Take(3, "q", 0, 101, 2, 30, Long.MAX_VALUE);
+        var result = (Result.Queues) apply(state, new Command.UseQueues(1000, List.of(take)));
+        assertThat(result.outcomes().getFirst().taken())
+                .extracting(JobRange::from, JobRange::to, JobRange::attempts)
+                .containsExactly(tuple(0L, 2L, 1));
     }
 
     @Test

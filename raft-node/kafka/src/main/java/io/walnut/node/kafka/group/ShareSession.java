@@ -21,7 +21,9 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.protocol.Errors;
 import org.jspecify.annotations.Nullable;
@@ -233,13 +235,14 @@ final class ShareSession implements ConnectionAttachment.Attached {
         forgetExpired();
         try {
             List<JobOperations.Proposal> proposals = new ArrayList<>();
-            for (RangeMap<Long, Lock> locks : held.values()) {
-                proposals.add(service.jobs()
-                        .propose(
-                                call,
-                                locks.asMapOfRanges().entrySet().stream()
-                                        .map(jobs -> settlement(jobs, Outcome.RELEASE, "the consumer has gone"))
-                                        .toList()));
+            // One proposal for each log, because a deleted log refuses its part, and a partition may have had several
+            // logs.
+            Map<Long, List<Settlement>> byLog = held.values().stream()
+                    .flatMap(locks -> locks.asMapOfRanges().entrySet().stream())
+                    .map(jobs -> settlement(jobs, Outcome.RELEASE, "the consumer has gone"))
+                    .collect(Collectors.groupingBy(Settlement::logId, TreeMap::new, Collectors.toList()));
+            for (List<Settlement> settlements : byLog.values()) {
+                proposals.add(service.jobs().propose(call, settlements));
             }
             for (JobOperations.Proposal proposal : proposals) {
                 proposal.await();
