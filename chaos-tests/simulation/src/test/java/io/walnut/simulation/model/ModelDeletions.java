@@ -92,7 +92,7 @@ public final class ModelDeletions {
                 log.producers.renamed();
                 log.rename(model.index(), undelete.name() + log.name.substring(deleted.name.length()));
             }
-            model.queues.undeleted(log);
+            model.queues.undeleted(log, undelete.timestampMs());
             if (!undelete.changes().isEmpty()) {
                 log.settings.putAll(undelete.changes());
                 log.alteredIndex = model.index();

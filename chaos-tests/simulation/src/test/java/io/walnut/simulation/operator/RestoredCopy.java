@@ -42,6 +42,7 @@ import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 /**
  * Runs the copy of {@code restore-log} into a cluster of its own, interrupts it, and compares the result with the model. See "Restoring a log
@@ -191,6 +192,12 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
                 .compare(RULE, log, index, losses);
         Map<String, String> found = StateFields.ofCopy(pages.state(), copy.id());
         Map<String, String> wanted = StateFields.ofCopy(expected.expected, source.id());
+        if (pages.state().version() >= StateVersion.RETURNED_LOCKS) { // backup.md: "that attempt is not counted"
+            wanted.replaceAll((path, value) -> value.replaceAll("\\bLOCKED\\b", "RENEWED"));
+            // These two follow from the ranges.
+            Stream.of(found, wanted)
+                    .forEach(each -> each.keySet().removeIf(path -> path.matches(".*]\\.(retries|failures)")));
+        }
         // If the deletion has aborted a transaction, the log remembers more batches of that producer. They cannot be
         // repeated anyway. backup.md: they are "left out, as after an abort". Bug: restore-log-restarts-producers.
         // A log that "has been renamed or restored before" may end the epochs of its producers; see "Idle producers".

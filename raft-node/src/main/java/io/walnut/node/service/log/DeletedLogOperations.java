@@ -14,6 +14,7 @@ import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.RecoverableLog;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.machine.DeletedContents;
@@ -154,7 +155,9 @@ public final class DeletedLogOperations {
             if (find(name, id).isEmpty() || !replica.deletedLogs().contents(id).equals(Optional.of(checked))) {
                 throw changing(name);
             }
-            return leader.change(undelete).whenComplete((_, _) -> inFlight.remove(id));
+            boolean renews = replica.stateVersion() >= StateVersion.RETURNED_LOCKS;
+            return leader.change(renews ? undelete.renewingLocks(leader.nowMs()) : undelete)
+                    .whenComplete((_, _) -> inFlight.remove(id));
         } catch (ServiceException | RuntimeException e) {
             inFlight.remove(id);
             throw e;
