@@ -139,6 +139,11 @@ public final class LogCatalog {
         return replica.logs().writerEpoch(logId);
     }
 
+    /** Returns the name of a log that exists or can be brought back. */
+    public Optional<String> keptName(long logId) {
+        return replica.deletedLogs().keptName(logId);
+    }
+
     /** See {@code Logs.isRenamed}. */
     public boolean isRenamed(long logId) {
         return replica.logs().isRenamed(logId);

@@ -1,7 +1,6 @@
 package io.walnut.node.kafka.group;
 
 import io.walnut.node.batch.RecordPage;
-import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.coordinator.CoordinatorLog;
@@ -14,6 +13,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.coordinator.common.runtime.CoordinatorLoader;
@@ -21,6 +21,7 @@ import org.apache.kafka.coordinator.common.runtime.CoordinatorPlayback;
 import org.apache.kafka.coordinator.common.runtime.CoordinatorRecord;
 import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
 import org.apache.kafka.coordinator.group.generated.OffsetCommitValue;
+import org.apache.kafka.coordinator.group.generated.ShareGroupStatePartitionMetadataValue;
 
 /**
  * Replays the group log into a new coordinator. Aborted offsets are gone from the log, and committed ones are replayed like those
@@ -100,7 +101,7 @@ final class GroupLogLoader implements CoordinatorLoader<CoordinatorRecord> {
             long offset = run.baseOffset() + view.ordinal();
             if (offset >= fromOffset) {
                 GroupRecord record = decode(view, offset);
-                updateTopicId(record);
+                translateTopicIds(record);
                 playback.join().replay(offset, producer.producerId(), (short) producer.epoch(), record.content());
                 records.add(record);
                 sizeBytes += record.sizeBytes();
@@ -127,13 +128,15 @@ final class GroupLogLoader implements CoordinatorLoader<CoordinatorRecord> {
         }
     }
 
-    /** A backup that is restored under another cluster id keeps the ids of its logs, but its topics get new ones. */
-    private void updateTopicId(GroupRecord record) {
-        if (record.value() instanceof OffsetCommitValue value) {
-            topics.find(((OffsetCommitKey) record.key()).topic())
-                    .filter(topic -> topic.firstLogId() == value.topicId().getLeastSignificantBits())
-                    .map(Topic::id)
-                    .ifPresent(value::setTopicId);
+    /** Assignments need no translation, because the coordinator computes new ones when the ids of their topics have changed. */
+    private void translateTopicIds(GroupRecord record) {
+        if (record.value() instanceof OffsetCommitValue offset) {
+            offset.setTopicId(topics.translate(offset.topicId(), ((OffsetCommitKey) record.key()).topic()));
+        } else if (record.value() instanceof ShareGroupStatePartitionMetadataValue share) {
+            Stream.concat(share.initializingTopics().stream(), share.initializedTopics().stream())
+                    .forEach(topic -> topic.setTopicId(topics.translate(topic.topicId(), topic.topicName())));
+            share.deletingTopics()
+                    .forEach(topic -> topic.setTopicId(topics.translate(topic.topicId(), topic.topicName())));
         }
     }
 

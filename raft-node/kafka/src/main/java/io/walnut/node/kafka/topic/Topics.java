@@ -199,7 +199,23 @@ public final class Topics {
 
     /** Returns the id of the topic whose partition 0 is this log. It changes with the name, because clients fail if one id has two names. */
     public Uuid id(LogInfo first) {
-        return new Uuid(logs.isRenamed(first.id()) ? clusterBits ^ bitsOf(first.name()) : clusterBits, first.id());
+        return id(first.id(), first.name());
+    }
+
+    private Uuid id(long logId, String log) {
+        return new Uuid(logs.isRenamed(logId) ? clusterBits ^ bitsOf(log) : clusterBits, logId);
+    }
+
+    /**
+     * Translates a topic id that may have been stored in another cluster. A restore, a clone or a takeover keeps the ids of the logs, but
+     * gives the topics new ones. A deleted topic gets the id that it will have after an undelete.
+     */
+    public Uuid translate(Uuid stored, String topic) {
+        long logId = stored.getLeastSignificantBits();
+        return logs.keptName(logId)
+                .filter(log -> log.equals(topic) || log.equals(partitionLog(topic, 0)))
+                .map(log -> id(logId, log))
+                .orElse(stored);
     }
 
     private static boolean isReserved(String name) {

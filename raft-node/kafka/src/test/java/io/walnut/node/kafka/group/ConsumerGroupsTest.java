@@ -13,6 +13,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.client.AppendCondition;
+import io.walnut.client.QueueSettings;
 import io.walnut.client.Record;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
@@ -45,6 +46,7 @@ import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.GroupNotEmptyException;
 import org.apache.kafka.common.message.OffsetCommitRequestData;
+import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.ConsumerGroupHeartbeatResponse;
 import org.apache.kafka.common.requests.JoinGroupRequest;
@@ -54,6 +56,8 @@ import org.apache.kafka.coordinator.common.runtime.CoordinatorRecord;
 import org.apache.kafka.coordinator.group.GroupCoordinatorRecordSerde;
 import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
 import org.apache.kafka.coordinator.group.generated.OffsetCommitValue;
+import org.apache.kafka.coordinator.group.generated.ShareGroupStatePartitionMetadataKey;
+import org.apache.kafka.coordinator.group.generated.ShareGroupStatePartitionMetadataValue;
 import org.apache.kafka.server.common.ApiMessageAndVersion;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -276,9 +280,55 @@ class ConsumerGroupsTest {
         TopicPartition partition = createTopic(admin, "restored", 1);
         assertThat(offsets(admin, "restored")).isEmpty();
         var topicIdThere = new Uuid(42, cluster.walnut().describe("restored/0").id());
-        var record = CoordinatorRecord.record(
-                new OffsetCommitKey().setGroup("restored").setTopic("restored"),
-                new ApiMessageAndVersion(new OffsetCommitValue().setOffset(8).setTopicId(topicIdThere), (short) 4));
+        loadOffset("restored", topicIdThere);
+
+        assertThat(fetch(cluster, "restored", partition, true)).isEqualTo("8");
+    }
+
+    @Test
+    void offsetsOfABackupApplyToATopicThatIsUndeletedLater() {
+        TopicPartition partition = createTopic(admin, "returning", 1);
+        assertThat(offsets(admin, "returning")).isEmpty();
+        var topicIdThere = new Uuid(42, cluster.walnut().describe("returning/0").id());
+        cluster.walnut().partitioned("returning").delete();
+        loadOffset("returning", topicIdThere);
+        assertThat(offsets(admin, "returning"))
+                .as("after the next coordinator has loaded them")
+                .isEmpty();
+
+        cluster.walnut().undelete(cluster.walnut().listDeleted("returning").getFirst(), "returning");
+        assertThat(fetch(cluster, "returning", partition, true)).isEqualTo("8");
+    }
+
+    @Test
+    void aShareGroupOfABackupIsDeletedWithItsQueue() throws Exception {
+        createTopic(admin, "shared", 1);
+        assertThat(offsets(admin, "shared")).isEmpty();
+        cluster.walnut().queue("shared", "share/workers").create(QueueSettings.DEFAULTS.withoutDeadLetters());
+        var topicThere = new ShareGroupStatePartitionMetadataValue.TopicPartitionsInfo()
+                .setTopicId(new Uuid(42, cluster.walnut().describe("shared/0").id()))
+                .setTopicName("shared")
+                .setPartitions(List.of(0));
+        load(
+                new ShareGroupStatePartitionMetadataKey().setGroupId("workers"),
+                new ApiMessageAndVersion(
+                        new ShareGroupStatePartitionMetadataValue().setInitializedTopics(List.of(topicThere)),
+                        (short) 0));
+
+        admin.deleteShareGroups(List.of("workers")).all().get();
+        assertThat(cluster.walnut().cursors("shared/0")).isEmpty();
+    }
+
+    /** The group has the name of the topic. */
+    private static void loadOffset(String topic, Uuid topicId) {
+        load(
+                new OffsetCommitKey().setGroup(topic).setTopic(topic),
+                new ApiMessageAndVersion(new OffsetCommitValue().setOffset(8).setTopicId(topicId), (short) 4));
+    }
+
+    /** Appends a record to the group log, and fences the coordinator, so that the next one loads it. */
+    private static void load(ApiMessage key, ApiMessageAndVersion value) {
+        var record = CoordinatorRecord.record(key, value);
         var serde = new GroupCoordinatorRecordSerde();
         long epoch = cluster.walnut().details(Groups.LOG_NAME).writerEpoch() + 1;
         cluster.walnut()
@@ -286,8 +336,6 @@ class ConsumerGroupsTest {
                         Groups.LOG_NAME,
                         AppendCondition.writerEpoch(epoch),
                         Record.of(serde.serializeKey(record), serde.serializeValue(record)));
-
-        assertThat(fetch(cluster, "restored", partition, true)).isEqualTo("8");
     }
 
     @Test
