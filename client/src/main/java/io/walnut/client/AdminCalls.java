@@ -159,9 +159,12 @@ final class AdminCalls {
     void commitCursor(CursorMove move, boolean remove) {
         Deadline end = cluster.newDeadline();
         CommitCursorRequest.Builder request = CommitCursorRequest.newBuilder()
-                .setLog(move.log())
+                .setLog(LogNames.check(move.log()))
                 .setCursor(LogNames.checkCursor(move.cursor()))
-                .setLogId(describe(move.log(), end).id())
+                .setLogId(
+                        move.logId() != 0
+                                ? move.logId()
+                                : describe(move.log(), end).id())
                 .setOffset(move.offset())
                 .setLeaseEpoch(move.leaseEpoch())
                 .setRemove(remove);
@@ -197,7 +200,10 @@ final class AdminCalls {
                 log, cursor, owner, answer.getEpoch(), Instant.ofEpochMilli(answer.getExpiresMs()), answer.getOffset());
     }
 
-    OpenProducerResponse openProducer(String log, long producerId, int epoch, boolean remove) {
+    /** A named producer in its new epoch, and the number of records that it has appended to the log with this id. */
+    record OpenedProducer(Producer producer, long logId, long appended) {}
+
+    OpenedProducer openProducer(String log, long producerId, int epoch, boolean remove) {
         Deadline end = cluster.newDeadline();
         OpenProducerRequest request = OpenProducerRequest.newBuilder()
                 .setLog(log)
@@ -206,7 +212,9 @@ final class AdminCalls {
                 .setEpoch(epoch)
                 .setRemove(remove)
                 .build();
-        return caller.call(LogServiceGrpc.getOpenProducerMethod(), request, end);
+        OpenProducerResponse opened = caller.call(LogServiceGrpc.getOpenProducerMethod(), request, end);
+        return new OpenedProducer(
+                new Producer(producerId, opened.getEpoch()), request.getLogId(), opened.getAppended());
     }
 
     long offsetAt(String log, Instant time) {

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * What must hold for an append to be accepted. Checked by the log itself, so no other append can come in between. Immutable.
  *
  * <pre>{@code
- * walnut.append("account-7", AppendCondition.endsAt(state.nextOffset()), Record.of(withdrawal));
+ * walnut.append("account-7", AppendCondition.endsAt(log), Record.of(withdrawal));
  * }</pre>
  *
  * @param endOffset where the log must end, or -1 for anywhere
@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param keyOffset an offset, or -1 if the key must be absent
  * @param keyLog the partition of a topic in which the key must be at that offset, or null
  * @param keyVersions the versions that keys must still have. One of {@code key} takes the place of its offset
+ * @param logId the {@linkplain LogInfo#id id} of the log to which {@code endOffset} refers, or 0 for any log of the name
  */
 public record AppendCondition(
         long endOffset,
@@ -33,7 +34,8 @@ public record AppendCondition(
         @Nullable ByteBuffer key,
         long keyOffset,
         @Nullable String keyLog,
-        List<String> keyVersions) {
+        List<String> keyVersions,
+        long logId) {
     private static final long ABSENT = -1;
     static final long ANYWHERE = -1;
     static final AppendCondition NONE = new AppendCondition(ANYWHERE, 0);
@@ -43,6 +45,10 @@ public record AppendCondition(
         if (endOffset < ANYWHERE || writerEpoch < 0) {
             throw new IllegalArgumentException("end offset " + endOffset + ", writer epoch " + writerEpoch
                     + "; expected an offset of -1 or more and an epoch of 0 or more");
+        }
+        if (logId < 0 || (logId > 0 && endOffset == ANYWHERE)) {
+            throw new IllegalArgumentException(
+                    "the log's id is " + logId + "; expected 0, or the id of a log together with an end offset");
         }
         if (keyOffset < ABSENT) {
             throw new IllegalArgumentException("the key's offset is " + keyOffset + "; expected -1 or more");
@@ -59,7 +65,7 @@ public record AppendCondition(
         }
     }
 
-    /** Creates a condition without versions. */
+    /** Creates a condition without versions, for any log of the name. */
     public AppendCondition(
             long endOffset,
             long writerEpoch,
@@ -67,7 +73,7 @@ public record AppendCondition(
             @Nullable ByteBuffer key,
             long keyOffset,
             @Nullable String keyLog) {
-        this(endOffset, writerEpoch, idempotencyKey, key, keyOffset, keyLog, List.of());
+        this(endOffset, writerEpoch, idempotencyKey, key, keyOffset, keyLog, List.of(), 0);
     }
 
     /** Creates a condition whose key may be in any partition. */
@@ -104,7 +110,14 @@ public record AppendCondition(
     /** Returns the same condition with an idempotency key. A repeat is recognised before the rest of the condition is checked. */
     public AppendCondition withIdempotencyKey(String newKey) {
         return new AppendCondition(
-                endOffset, writerEpoch, Objects.requireNonNull(newKey, "key"), key, keyOffset, keyLog, keyVersions);
+                endOffset,
+                writerEpoch,
+                Objects.requireNonNull(newKey, "key"),
+                key,
+                keyOffset,
+                keyLog,
+                keyVersions,
+                logId);
     }
 
     /**
@@ -117,7 +130,7 @@ public record AppendCondition(
         if (versions.length == 0) {
             throw new IllegalArgumentException("the condition has no version; expected that of at least one key");
         }
-        return new AppendCondition(ANYWHERE, 0, null, null, ABSENT, null, List.of(versions));
+        return new AppendCondition(ANYWHERE, 0, null, null, ABSENT, null, List.of(versions), 0);
     }
 
     /**
@@ -153,7 +166,8 @@ public record AppendCondition(
                                         || !Arrays.equals(
                                                 key, found.record().key().orElse(null))
                                 ? List.of()
-                                : List.of(found.keyVersion())))
+                                : List.of(found.keyVersion()),
+                        0))
                 .orElseGet(() -> keyAbsent(key));
     }
 
@@ -162,8 +176,28 @@ public record AppendCondition(
     }
 
     /**
+     * The log must be the one that was described, and must still end where it did. Otherwise nothing is appended, and the append fails
+     * with {@link WalnutException.OffsetMismatch}, or with {@link WalnutException.LogNotFound} if another log has its name now.
+     *
+     * @param log from {@link Walnut#describe}
+     */
+    public static AppendCondition endsAt(LogInfo log) {
+        return endsAt(log, log.endOffset());
+    }
+
+    /** Like {@link #endsAt(LogInfo)}, for a caller that has read or appended up to another offset since. */
+    public static AppendCondition endsAt(LogInfo log, long offset) {
+        return endsAt(offset).at(offset, log.id());
+    }
+
+    private AppendCondition at(long offset, long id) {
+        return new AppendCondition(offset, writerEpoch, null, null, ABSENT, null, List.of(), id);
+    }
+
+    /**
      * The log must end at this offset, which the first record then gets. Otherwise the append fails with {@link
-     * WalnutException.OffsetMismatch}, and nothing has been appended.
+     * WalnutException.OffsetMismatch}, and nothing has been appended. Prefer {@link #endsAt(LogInfo)}: an offset alone also fits a new log
+     * of the same name.
      */
     public static AppendCondition endsAt(long offset) {
         if (offset < 0) {
@@ -182,14 +216,12 @@ public record AppendCondition(
 
     /** Returns the same condition with this writer epoch. */
     public AppendCondition withWriterEpoch(long epoch) {
-        return new AppendCondition(endOffset, epoch, idempotencyKey, key, keyOffset, keyLog, keyVersions);
+        return new AppendCondition(endOffset, epoch, idempotencyKey, key, keyOffset, keyLog, keyVersions, logId);
     }
 
     /** Returns the condition of the batch that directly follows so many records. */
     AppendCondition after(int records) {
-        return endOffset == ANYWHERE
-                ? this
-                : new AppendCondition(endOffset + Math.min(records, Long.MAX_VALUE - endOffset), writerEpoch);
+        return endOffset == ANYWHERE ? this : at(endOffset + Math.min(records, Long.MAX_VALUE - endOffset), logId);
     }
 
     /** Begins the request to append a batch under this condition. */
@@ -208,6 +240,8 @@ public record AppendCondition(
                 request.getKeyConditionBuilder().setOffset(keyOffset).setLog(Objects.requireNonNullElse(keyLog, ""));
             }
         }
-        return endOffset == ANYWHERE ? request : request.setExpectedOffset(endOffset);
+        return endOffset == ANYWHERE
+                ? request
+                : request.setExpectedOffset(endOffset).setLogId(logId);
     }
 }

@@ -407,7 +407,7 @@ final class AppendPipeline implements AppendCall.Listener {
         retries.reset();
         failures.clear();
         Appended appended = Appended.of(ok);
-        pending.sawEnd(ok.getNextOffset());
+        pending.appendedTo(ok.getLogId(), ok.getNextOffset());
         pending.acknowledgeHead();
         completions.add(() -> head.future.complete(appended));
         waiters.changed();
@@ -439,9 +439,18 @@ final class AppendPipeline implements AppendCall.Listener {
             sendAgain(from.endpoint(), refusal, detail.getLeaderAddress());
             return;
         }
+        boolean replaced = detail.getLogId() != 0;
+        if (replaced || refusal instanceof WalnutException.LogNotFound) {
+            pending.sawLog(detail.getLogId(), detail.getEndOffset());
+        }
+        // The offsets that an appender expects follow from its earlier batches, which are in the other log.
+        boolean expectsOldLog =
+                replaced && afterFailure == AfterFailure.STOP && head.condition.endOffset() != AppendCondition.ANYWHERE;
         if (refusal instanceof WalnutException.OutOfSequence
                 && !mayBeApplied
-                && (head.sequence > 0
+                && !expectsOldLog
+                && (replaced
+                        || head.sequence > 0
                         || detail.getEndOffset() > pending.stamp(head).getBeganAt())
                 && !pending.isNamed()) {
             // The log has forgotten this producer, because it was idle, or the log was created anew or had too many

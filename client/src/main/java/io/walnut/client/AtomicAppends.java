@@ -40,18 +40,18 @@ final class AtomicAppends {
         private final Map<String, ProducerStamp> byLog = new HashMap<>();
 
         ProducerStamp next(String log) {
-            return byLog.getOrDefault(log, producer.stamp(0, 0));
+            return byLog.getOrDefault(log, producer.stamp(0, 0, 0));
         }
 
         void beginAt(LogInfo log) {
-            byLog.put(log.name(), producer.stamp(0, log.endOffset()));
+            byLog.put(log.name(), producer.stamp(log.id(), 0, log.endOffset()));
         }
 
-        void appended(AppendRequest append) {
+        void appended(AppendRequest append, long logId) {
             ProducerStamp used = append.getProducer();
             byLog.put(
                     append.getLog(),
-                    producer.stamp(used.getSequence() + append.getBatch().getCount(), used.getBeganAt()));
+                    producer.stamp(logId, used.getSequence() + append.getBatch().getCount(), used.getBeganAt()));
         }
 
         void nextEpoch() {
@@ -149,7 +149,9 @@ final class AtomicAppends {
         AppendAllRequest request = stamped.build();
         try {
             List<AppendResponse> answer = sender.send(guarded(request), end);
-            request.getAppendsList().forEach(stamps::appended);
+            for (int i = 0; i < answer.size(); i++) {
+                stamps.appended(request.getAppends(i), answer.get(i).getLogId());
+            }
             if (request.getAppendsList().stream().anyMatch(AppendRequest::hasIdempotencyKey)
                     && answer.stream().anyMatch(AppendResponse::getDuplicate)) {
                 stamps.nextEpoch(); // a repeated key has not advanced the sequence, but a retry has

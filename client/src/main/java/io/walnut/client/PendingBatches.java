@@ -45,6 +45,11 @@ final class PendingBatches {
     private long seenEnd;
 
     private long beganAt;
+
+    /** The id of the log that was last seen, and of the log to which this epoch belongs; 0 if it is not known. */
+    private long seenLogId;
+
+    private long logId;
     private long acknowledgedRecords;
 
     /** The stamp of the first batch that left without an acknowledgement. */
@@ -70,11 +75,13 @@ final class PendingBatches {
         return next;
     }
 
-    /** Creates an empty list for a producer that was opened by name and has appended {@code before} records. */
-    static PendingBatches resume(Producer named, long before, ClientClock clock) {
-        PendingBatches next = new PendingBatches(named, clock);
+    /** Creates an empty list for a producer that was opened by name. */
+    static PendingBatches resume(AdminCalls.OpenedProducer opened, ClientClock clock) {
+        PendingBatches next = new PendingBatches(opened.producer(), clock);
+        next.seenLogId = opened.logId();
+        next.logId = opened.logId();
         next.named = true;
-        next.resumedAt = before;
+        next.resumedAt = opened.appended();
         return next;
     }
 
@@ -101,6 +108,18 @@ final class PendingBatches {
 
     void sawEnd(long endOffset) {
         seenEnd = endOffset;
+    }
+
+    /** Notes which log has the name, for the next epoch. An id of 0 forgets the log. */
+    void sawLog(long id, long endOffset) {
+        seenLogId = id;
+        seenEnd = endOffset;
+    }
+
+    /** Notes the log that has accepted a batch of this epoch. */
+    void appendedTo(long id, long endOffset) {
+        sawLog(id, endOffset);
+        logId = id;
     }
 
     long acknowledgedRecords() {
@@ -276,6 +295,7 @@ final class PendingBatches {
         askedLater = unsettled;
         everUnsettled |= unsettled;
         beganAt = seenEnd;
+        logId = seenLogId;
     }
 
     private void renumber() {
@@ -315,6 +335,6 @@ final class PendingBatches {
     }
 
     ProducerStamp stamp(PendingBatch batch) {
-        return producer.stamp(batch.sequence, beganAt);
+        return producer.stamp(logId, batch.sequence, beganAt);
     }
 }

@@ -65,11 +65,15 @@ record Producer(long id, int epoch) {
         return new Producer(id, epoch + 1).current(clock);
     }
 
-    /** @param beganAt an end offset that the log had before the first batch of this epoch was sent */
-    ProducerStamp stamp(long sequence, long beganAt) {
+    /**
+     * @param logId the log to which the other two refer, or 0 if that is not known
+     * @param beganAt an end offset that the log had before the first batch of this epoch was sent
+     */
+    ProducerStamp stamp(long logId, long sequence, long beganAt) {
         return ProducerStamp.newBuilder()
                 .setProducerId(id)
                 .setEpoch(epoch)
+                .setLogId(logId)
                 .setSequence(sequence)
                 .setBeganAt(beganAt)
                 .build();

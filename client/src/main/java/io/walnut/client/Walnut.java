@@ -2,7 +2,6 @@ package io.walnut.client;
 
 import io.grpc.ClientInterceptor;
 import io.grpc.ManagedChannel;
-import io.walnut.protocol.v1.OpenProducerResponse;
 import io.walnut.protocol.v1.WebHookRules;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -216,7 +215,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      * <pre>{@code
      * walnut.appendAll(
      *         List.of(LogAppend.to("invoices", invoice)),
-     *         CursorMove.of("orders", "billing", order.offset(), order.offset() + 1));
+     *         CursorMove.of(orders, "billing", order.offset(), order.offset() + 1));
      * }</pre>
      *
      * <p>If this method fails with {@link WalnutException#mayHaveBeenApplied}, call {@link #resolve}.
@@ -246,6 +245,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      *
      * @param failure of {@code append} or {@code appendAll} of this client, or of their asynchronous variants
      * @return true if the records were appended, false if they were not and never will be
+     * @throws WalnutException.LogNotFound if the log has been deleted, so that only an undelete can bring an answer
      * @throws WalnutException.OutOfSequence if the log no longer knows, because the producer has been idle for too long (a
      *     day by default), or 10,000 other producers have used the log since
      * @throws IllegalArgumentException if the outcome is unknown, but the failure is that of another call
@@ -343,13 +343,8 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
             throw ClientErrors.invalid(
                     "the producer epoch is " + epoch + "; expected 1 or more, or 0 for the next one");
         }
-        long id = Producer.idOf(producer);
-        OpenProducerResponse opened = admin.openProducer(log, id, epoch, false);
-        return pipelines.openAppender(
-                log,
-                options,
-                onAcknowledged,
-                PendingBatches.resume(new Producer(id, opened.getEpoch()), opened.getAppended(), cluster.clock()));
+        AdminCalls.OpenedProducer opened = admin.openProducer(log, Producer.idOf(producer), epoch, false);
+        return pipelines.openAppender(log, options, onAcknowledged, PendingBatches.resume(opened, cluster.clock()));
     }
 
     /** Opens such an appender without blocking; see {@link #resume(String, String, int, AppenderOptions, Consumer)}. */
@@ -803,7 +798,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      * @throws WalnutException.LogNotFound if the log does not exist, or is deleted during the call
      */
     public void removeProducer(String log, String producer) {
-        OpenProducerResponse unused = admin.openProducer(log, Producer.idOf(producer), 0, true);
+        AdminCalls.OpenedProducer unused = admin.openProducer(log, Producer.idOf(producer), 0, true);
     }
 
     /** Removes a producer without blocking; see {@link #removeProducer(String, String)}. */

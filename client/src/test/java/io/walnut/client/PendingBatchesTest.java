@@ -46,7 +46,8 @@ class PendingBatchesTest {
 
     @Test
     void aNamedProducerKeepsItsEpoch() {
-        PendingBatches pending = PendingBatches.resume(new Producer(7, 1), 0, ClientClock.SYSTEM);
+        PendingBatches pending =
+                PendingBatches.resume(new AdminCalls.OpenedProducer(new Producer(7, 1), 3, 0), ClientClock.SYSTEM);
         ProducerStamp first = append(pending);
         nowNanos += Duration.ofDays(2).toNanos();
         assertThat(first.getEpoch()).isOne();

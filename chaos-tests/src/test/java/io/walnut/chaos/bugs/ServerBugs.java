@@ -131,13 +131,18 @@ public class ServerBugs extends BugHelper {
                 throw new CompletionException(cause);
             }
             hit();
-            return at(new AppendReceipt(0, 0, 0, false, 0), end(logs, batch), batch);
+            return at(new AppendReceipt(0, 0, 0, false, 0, batch.logId()), end(logs, batch), batch);
         });
     }
 
     private static AppendReceipt at(AppendReceipt answer, long offset, AppendItem batch) {
         return new AppendReceipt(
-                offset, offset + batch.count(), answer.timestampMs(), answer.duplicate(), answer.token());
+                offset,
+                offset + batch.count(),
+                answer.timestampMs(),
+                answer.duplicate(),
+                answer.token(),
+                answer.logId());
     }
 
     private static long end(LogReplica logs, AppendItem batch) {

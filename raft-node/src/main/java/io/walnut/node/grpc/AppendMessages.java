@@ -3,10 +3,12 @@ package io.walnut.node.grpc;
 import com.google.protobuf.ByteOutput;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.walnut.node.service.append.CursorUpdate;
 import io.walnut.node.service.append.NewBatch;
 import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendResponse;
+import io.walnut.protocol.v1.CursorMove;
 import io.walnut.protocol.v1.Durability;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.KeyCondition;
@@ -35,7 +37,19 @@ final class AppendMessages {
                 request.getWriterEpoch(),
                 request.getTraceparent(),
                 null,
-                keys(request));
+                keys(request),
+                request.getLogId());
+    }
+
+    static CursorUpdate update(CursorMove move) {
+        return new CursorUpdate(
+                move.getLog(),
+                move.getCursor(),
+                move.getOffset(),
+                optional(move.hasExpectedOffset(), move.getExpectedOffset()),
+                move.getLeaseEpoch(),
+                move.getDeadLetter(),
+                move.getLogId());
     }
 
     private static String logName(AppendRequest request) {
@@ -85,10 +99,11 @@ final class AppendMessages {
 
     static NewBatch.Stamp stamp(ProducerStamp stamp) {
         return new NewBatch.Stamp(
-                stamp.getProducerId(),
-                stamp.getEpoch(),
-                stamp.getSequence(),
-                optional(stamp.hasBeganAt(), stamp.getBeganAt()));
+                        stamp.getProducerId(),
+                        stamp.getEpoch(),
+                        stamp.getSequence(),
+                        optional(stamp.hasBeganAt(), stamp.getBeganAt()))
+                .withLogId(stamp.getLogId());
     }
 
     static OptionalLong optional(boolean present, long value) {
@@ -102,6 +117,7 @@ final class AppendMessages {
                 .setTimestampMs(receipt.timestampMs())
                 .setDuplicate(receipt.duplicate())
                 .setToken(receipt.token())
+                .setLogId(receipt.logId())
                 // An applied entry is committed, and a member counts towards the majority only after its sync.
                 .setDurability(Durability.DURABILITY_MAJORITY_SYNCED)
                 .build();

@@ -5,7 +5,6 @@ import io.grpc.ServerServiceDefinition;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.service.GroupOperations;
 import io.walnut.node.service.NodeService;
-import io.walnut.node.service.append.CursorUpdate;
 import io.walnut.node.service.coordinator.ConsumerGroup;
 import io.walnut.node.service.log.LetterLogs;
 import io.walnut.node.service.queue.QueueOperations;
@@ -13,7 +12,6 @@ import io.walnut.node.service.queue.RecordCopies;
 import io.walnut.protocol.v1.ConsumerKind;
 import io.walnut.protocol.v1.CopyRecordRequest;
 import io.walnut.protocol.v1.CopyRecordResponse;
-import io.walnut.protocol.v1.CursorMove;
 import io.walnut.protocol.v1.DeleteGroupRequest;
 import io.walnut.protocol.v1.DeleteGroupResponse;
 import io.walnut.protocol.v1.DescribeGroupRequest;
@@ -119,7 +117,6 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
     @Override
     public void copyRecord(CopyRecordRequest request, StreamObserver<CopyRecordResponse> client) {
         errors.answer(client, () -> {
-            CursorMove move = request.getMove();
             copies.copy(
                     CallContexts.current(),
                     request.getLog(),
@@ -129,13 +126,7 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                                     header.getName(), header.getValue().toByteArray()))
                             .toList(),
                     request.getTargetLog(),
-                    new CursorUpdate(
-                            move.getLog(),
-                            move.getCursor(),
-                            move.getOffset(),
-                            AppendMessages.optional(move.hasExpectedOffset(), move.getExpectedOffset()),
-                            move.getLeaseEpoch(),
-                            move.getDeadLetter()));
+                    AppendMessages.update(request.getMove()));
             return CopyRecordResponse.getDefaultInstance();
         });
     }

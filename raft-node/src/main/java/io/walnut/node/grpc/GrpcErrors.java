@@ -79,6 +79,7 @@ public final class GrpcErrors {
                         .setEndOffset(e.endOffset)
                         .setCursorOffset(e.cursorOffset)
                         .setCurrentEpoch(e.currentEpoch)
+                        .setLogId(e.logId)
                         .setRouteChanged(e.reason == Reason.ROUTE_CHANGED);
                 if (e.code() == Code.KEY_MISMATCH && e.keyOffset >= 0) {
                     detail.setKeyOffset(e.keyOffset);

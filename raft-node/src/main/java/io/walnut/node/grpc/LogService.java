@@ -111,15 +111,8 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
         errors.answer(client, () -> {
             List<NewBatch> batches =
                     request.getAppendsList().stream().map(AppendMessages::batch).toList();
-            List<CursorUpdate> updates = request.getMovesList().stream()
-                    .map(move -> new CursorUpdate(
-                            move.getLog(),
-                            move.getCursor(),
-                            move.getOffset(),
-                            AppendMessages.optional(move.hasExpectedOffset(), move.getExpectedOffset()),
-                            move.getLeaseEpoch(),
-                            move.getDeadLetter()))
-                    .toList();
+            List<CursorUpdate> updates =
+                    request.getMovesList().stream().map(AppendMessages::update).toList();
             AppendAllResponse.Builder response = AppendAllResponse.newBuilder();
             if (batches.isEmpty()
                     && service.cursors().commitInTopic(CallContexts.current(), request.getTopic(), updates)) {

@@ -333,7 +333,7 @@ final class GroupReplayCommand extends ClientCommand {
         }
 
         private CursorMove move(long next) {
-            return CursorMove.of(name, CURSOR_PREFIX + group, position, next);
+            return CursorMove.of(log.log(), CURSOR_PREFIX + group, position, next);
         }
 
         private void advance(int count, List<LogAppend> appends, long next) {

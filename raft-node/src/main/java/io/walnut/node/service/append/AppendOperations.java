@@ -66,6 +66,7 @@ public final class AppendOperations {
     private final LogReplica replica;
     private final LogLeader leader;
     private final LogLookup lookup;
+    private final ExpectedLogs expected;
     private final ShareQueues shares;
     private final BoundedWait wait;
     private final Quotas quotas;
@@ -97,6 +98,7 @@ public final class AppendOperations {
         this.replica = replica;
         this.leader = leader;
         this.lookup = lookup;
+        this.expected = new ExpectedLogs(replica, lookup);
         this.shares = shares;
         this.wait = wait;
         this.quotas = quotas;
@@ -162,7 +164,7 @@ public final class AppendOperations {
     /** Returns the quota use of a batch that can be appended without blocking or long work, and null for any other batch. */
     Quotas.@Nullable Use useIfQuick(NewBatch batch) {
         LogInfo log = replica.find(batch.log()).orElse(null);
-        if (log == null || batch.sizeBytes() > QUICK_BYTES) {
+        if (log == null || !batch.fits(log) || batch.sizeBytes() > QUICK_BYTES) {
             return null;
         }
         Quotas.Use use = use(batch, log);
@@ -281,7 +283,7 @@ public final class AppendOperations {
         long bytes = checkParts(batches, updates, 0);
         List<Command.CursorMove> moves = new ArrayList<>();
         for (CursorUpdate update : updates) {
-            LogInfo log = lookup.atLeader(call, update.log(), Command.ANY_LOG);
+            LogInfo log = expected.find(call, update.log(), update.logId());
             lookup.requireReadable(call, log, update.offset());
             moves.add(update.toMove(log));
         }
@@ -438,7 +440,7 @@ public final class AppendOperations {
     private List<Quotas.Use> admit(CallContext call, List<NewBatch> batches) throws ServiceException {
         List<Quotas.Use> uses = new ArrayList<>(batches.size());
         for (NewBatch batch : batches) {
-            uses.add(use(batch, lookup.atLeader(call, batch.log(), Command.ANY_LOG)));
+            uses.add(use(batch, expected.find(call, batch)));
             call.countAppend(metrics.load, batch.log(), batch.count(), batch.sizeBytes());
         }
         quotas.admit(call, uses);

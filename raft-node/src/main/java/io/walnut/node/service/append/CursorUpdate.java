@@ -12,14 +12,25 @@ import java.util.OptionalLong;
  * @param expectedOffset where the cursor must be before the move
  * @param leaseEpoch the epoch of the caller's lease, or {@link Command#NO_EPOCH}
  * @param deadLetter whether the caller gives up a record with this move, and appends its dead letter in the same call
+ * @param logId the id that the log must have, or {@link Command#ANY_LOG}
  */
 public record CursorUpdate(
-        String log, String cursor, long offset, OptionalLong expectedOffset, long leaseEpoch, boolean deadLetter) {
+        String log,
+        String cursor,
+        long offset,
+        OptionalLong expectedOffset,
+        long leaseEpoch,
+        boolean deadLetter,
+        long logId) {
     /** The encoded size of a cursor move, without the name of the cursor. */
     public static final int MOVE_BYTES = 34;
 
     public CursorUpdate(String log, String cursor, long offset, OptionalLong expectedOffset, long leaseEpoch) {
-        this(log, cursor, offset, expectedOffset, leaseEpoch, false);
+        this(log, cursor, offset, expectedOffset, leaseEpoch, false, Command.ANY_LOG);
+    }
+
+    public CursorUpdate withLogId(long id) {
+        return new CursorUpdate(log, cursor, offset, expectedOffset, leaseEpoch, deadLetter, id);
     }
 
     public Command.CursorMove toMove(LogInfo found) throws ServiceException {

@@ -2,6 +2,7 @@ package io.walnut.node.service.append;
 
 import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.RecordTimes;
@@ -26,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param traceparent the W3C trace context of the client, or empty
  * @param transcoder set if {@code records} is a batch of Kafka, which contains its own checksum. {@code crc32c} is then ignored,
  *     and the service may overwrite the batch's base offset
+ * @param logId the id that the log must have, or {@link Command#ANY_LOG}
  */
 public record NewBatch(
         String log,
@@ -37,7 +39,34 @@ public record NewBatch(
         long writerEpoch,
         String traceparent,
         @Nullable Transcoder transcoder,
-        Keys keys) {
+        Keys keys,
+        long logId) {
+
+    /** Creates a batch for any log of the name. */
+    public NewBatch(
+            String log,
+            ByteBuffer records,
+            int count,
+            int crc32c,
+            @Nullable Stamp producer,
+            OptionalLong expectedOffset,
+            long writerEpoch,
+            String traceparent,
+            @Nullable Transcoder transcoder,
+            Keys keys) {
+        this(
+                log,
+                records,
+                count,
+                crc32c,
+                producer,
+                expectedOffset,
+                writerEpoch,
+                traceparent,
+                transcoder,
+                keys,
+                Command.ANY_LOG);
+    }
 
     /** Creates a batch in Walnut's own encoding. */
     public NewBatch(
@@ -118,7 +147,32 @@ public record NewBatch(
 
     public NewBatch withKeys(Keys newKeys) {
         return new NewBatch(
-                log, records, count, crc32c, producer, expectedOffset, writerEpoch, traceparent, transcoder, newKeys);
+                log,
+                records,
+                count,
+                crc32c,
+                producer,
+                expectedOffset,
+                writerEpoch,
+                traceparent,
+                transcoder,
+                newKeys,
+                logId);
+    }
+
+    public NewBatch withLogId(long id) {
+        return new NewBatch(
+                log, records, count, crc32c, producer, expectedOffset, writerEpoch, traceparent, transcoder, keys, id);
+    }
+
+    long stampedLogId() {
+        return producer == null ? Command.ANY_LOG : producer.logId;
+    }
+
+    /** Returns whether neither the batch nor its stamp has the id of another log. */
+    boolean fits(LogInfo found) {
+        return (logId == Command.ANY_LOG || logId == found.id())
+                && (stampedLogId() == Command.ANY_LOG || stampedLogId() == found.id());
     }
 
     /** Returns a batch without a producer or conditions. */
@@ -130,7 +184,7 @@ public record NewBatch(
     }
 
     public NewBatch withConditions(OptionalLong offset, long epoch) {
-        return new NewBatch(log, records, count, crc32c, producer, offset, epoch, traceparent, transcoder, keys);
+        return new NewBatch(log, records, count, crc32c, producer, offset, epoch, traceparent, transcoder, keys, logId);
     }
 
     public boolean hasKeys() {
@@ -166,6 +220,7 @@ public record NewBatch(
      * @param beganAt the end of the log before the producer's first append, if the client knows it
      * @param transactional whether the batch belongs to the open transaction of its producer
      * @param anySequence see {@link Command#ANY_SEQUENCE}
+     * @param logId the log to which {@code sequence} and {@code beganAt} refer, or {@link Command#ANY_LOG}
      */
     public record Stamp(
             long producerId,
@@ -173,13 +228,28 @@ public record NewBatch(
             long sequence,
             OptionalLong beganAt,
             boolean transactional,
-            boolean anySequence) {
+            boolean anySequence,
+            long logId) {
+        public Stamp(
+                long producerId,
+                int epoch,
+                long sequence,
+                OptionalLong beganAt,
+                boolean transactional,
+                boolean anySequence) {
+            this(producerId, epoch, sequence, beganAt, transactional, anySequence, Command.ANY_LOG);
+        }
+
         public Stamp(long producerId, int epoch, long sequence, OptionalLong beganAt, boolean transactional) {
             this(producerId, epoch, sequence, beganAt, transactional, false);
         }
 
         public Stamp(long producerId, int epoch, long sequence, OptionalLong beganAt) {
             this(producerId, epoch, sequence, beganAt, false);
+        }
+
+        public Stamp withLogId(long id) {
+            return new Stamp(producerId, epoch, sequence, beganAt, transactional, anySequence, id);
         }
     }
 

@@ -1,6 +1,7 @@
 package io.walnut.node.service.cursor;
 
 import io.walnut.node.service.append.CursorUpdate;
+import io.walnut.node.service.append.ExpectedLogs;
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
@@ -41,6 +42,7 @@ public final class CursorOperations {
     private final LogReplica replica;
     private final LogLeader leader;
     private final LogLookup lookup;
+    private final ExpectedLogs expected;
     private final ShareQueues shares;
     private final BoundedWait wait;
     private final CallRunner calls;
@@ -70,6 +72,7 @@ public final class CursorOperations {
         this.replica = replica;
         this.leader = leader;
         this.lookup = lookup;
+        this.expected = new ExpectedLogs(replica, lookup);
         this.shares = shares;
         this.wait = wait;
         this.calls = calls;
@@ -83,7 +86,7 @@ public final class CursorOperations {
     /** Creates or moves a cursor, and returns its log. */
     public LogInfo commit(CallContext call, long logId, CursorUpdate update) throws ServiceException {
         return calls.run(call, ServiceOperation.MOVE_CURSOR, update.log(), () -> {
-            LogInfo log = lookup.atLeader(call, update.log(), logId);
+            LogInfo log = expected.find(call, update.log(), logId);
             lookup.requireReadable(call, log, update.offset());
             return move(call, log, update.toMove(log));
         });
@@ -97,7 +100,7 @@ public final class CursorOperations {
                 removeAll(call, update.cursor(), partitions);
                 return partitions.getFirst();
             }
-            LogInfo log = lookup.atLeader(call, update.log(), logId);
+            LogInfo log = expected.find(call, update.log(), logId);
             refusePartOfQueue(update.cursor(), List.of(log));
             removalCheck.check(call, update.cursor());
             return move(call, log, update.toRemoval(log));
@@ -143,7 +146,7 @@ public final class CursorOperations {
             for (CursorUpdate update : updates) {
                 call.authorize(ServiceOperation.MOVE_CURSOR, update.log());
                 ArgumentChecks.checkOffset(update.offset());
-                targets.add(new LogOffset(lookup.atLeader(call, update.log(), Command.ANY_LOG), update.offset()));
+                targets.add(new LogOffset(expected.find(call, update.log(), update.logId()), update.offset()));
             }
             moveAll(call, updates.getFirst().cursor(), targets);
             return true;

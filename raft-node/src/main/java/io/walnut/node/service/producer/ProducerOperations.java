@@ -1,5 +1,6 @@
 package io.walnut.node.service.producer;
 
+import io.walnut.node.service.append.ExpectedLogs;
 import io.walnut.node.service.append.NewBatch;
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
@@ -72,13 +73,23 @@ public final class ProducerOperations {
             }
             long beganAt = stamp.beganAt().orElse(0);
             ArgumentChecks.checkOffset(beganAt);
-            LogInfo found = lookup.atLeader(call, log, Command.ANY_LOG);
+            LogInfo found = new ExpectedLogs(replica, lookup).find(call, log, stamp.logId());
             if (replica.producers()
                     .mayBeOfFormerName(found.id(), stamp.producerId(), stamp.epoch(), stamp.sequence())) {
                 throw ServiceException.ambiguousSequence(found);
             }
             Command resolve = new Command.ResolveProducer(found.id(), stamp.producerId(), stamp.epoch(), beganAt);
-            return ((Result.Opened) wait.forChange(call, leader.apply(resolve))).appended();
+            long appended = ((Result.Opened) wait.forChange(call, leader.apply(resolve))).appended();
+            if (appended <= stamp.sequence()
+                    && stamp.logId() == Command.ANY_LOG
+                    && replica.producers()
+                            .mayBeInDeletedLog(log, stamp.producerId(), stamp.epoch(), stamp.sequence())) {
+                throw ServiceException.of(
+                        ServiceException.Code.LOG_NOT_FOUND,
+                        "the records are not in the present log '" + log
+                                + "', but a deleted log of that name may have them; see 'walnut log ls --deleted'");
+            }
+            return appended;
         });
     }
 

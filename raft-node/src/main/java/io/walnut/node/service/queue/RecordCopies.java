@@ -5,6 +5,7 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.append.AppendOperations;
 import io.walnut.node.service.append.BatchCheck;
 import io.walnut.node.service.append.CursorUpdate;
+import io.walnut.node.service.append.ExpectedLogs;
 import io.walnut.node.service.append.NewBatch;
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.CallContext;
@@ -57,7 +58,8 @@ public final class RecordCopies {
         }
         call.authorize(ServiceOperation.APPEND, target); // check before reserving memory for the record
         call.reserve(LARGEST_RECORD_BYTES);
-        ByteBuffer copy = LetterHeaders.replace(read(call, log, offset), letterHeaders);
+        long logId = log.equals(move.log()) ? move.logId() : Command.ANY_LOG;
+        ByteBuffer copy = LetterHeaders.replace(read(call, log, logId, offset), letterHeaders);
         var stored = new Stored(new PlainBatch(copy, BatchCheck.crc32c(copy)));
         var batch = new NewBatch(
                 target,
@@ -87,8 +89,8 @@ public final class RecordCopies {
         }
     }
 
-    private RecordPage.Run read(CallContext call, String name, long offset) throws ServiceException {
-        LogInfo log = lookup.atLeader(call, name, Command.ANY_LOG);
+    private RecordPage.Run read(CallContext call, String name, long logId, long offset) throws ServiceException {
+        LogInfo log = new ExpectedLogs(replica, lookup).find(call, name, logId);
         LogLookup.checkWithin(log, offset);
         LogLookup.checkWithin(log, offset + 1);
         lookup.requireReadable(call, log, offset + 1);

@@ -9,8 +9,10 @@ import io.walnut.wal.logs.command.Command.AppendItem;
  *
  * @param duplicate whether the batch was a retry, and the offsets are those of the first attempt
  * @param token a read that demands this token sees the batch
+ * @param logId the log that has the batch
  */
-public record AppendReceipt(long firstOffset, long nextOffset, long timestampMs, boolean duplicate, long token) {
+public record AppendReceipt(
+        long firstOffset, long nextOffset, long timestampMs, boolean duplicate, long token, long logId) {
     /** Returns the receipt for a batch that this node has applied, or throws the reason why it was not appended. */
     public static AppendReceipt of(Result.AppendOutcome outcome, AppendItem item, LogReplica replica)
             throws ServiceException {
@@ -23,7 +25,7 @@ public record AppendReceipt(long firstOffset, long nextOffset, long timestampMs,
         }
         return switch (outcome) {
             case Result.Appended(long first, long next, long timestampMs, boolean duplicate) ->
-                new AppendReceipt(first, next, timestampMs, duplicate, replica.appliedIndex());
+                new AppendReceipt(first, next, timestampMs, duplicate, replica.appliedIndex(), logId);
             case Result.NotAppended(Result.Rejection rejection) ->
                 throw rejection.reason() == Result.Reason.OFFSET_MISMATCH
                         ? ServiceException.offsetMismatch(

@@ -8,8 +8,10 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.ProducerState;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** Reads what the logs of a state remember about their producers. Does no I/O. Thread-safe. */
 public final class KnownProducers {
@@ -96,6 +98,33 @@ public final class KnownProducers {
                         .filter(batch -> state.returned.mayHaveReturnedSince(
                                 log, batch.offset(), state.rewinds().visible(batch.timestampMs())))
                         .isPresent();
+    }
+
+    /**
+     * Returns whether a deleted log of this name, which can be brought back, may have the record with this sequence. Named producers do not
+     * count, because they use the same epochs in every log. Scans all logs if any is deleted.
+     */
+    public boolean mayBeInDeletedLog(String name, long producerId, int epoch, long sequence) {
+        if (state.deletedLogs().oldestMs().isEmpty()) {
+            return false;
+        }
+        for (Iterator<LogState> logs = state.byId.storedInOrder(0); logs.hasNext(); ) {
+            LogState log = logs.next();
+            if (log.deletion() != null
+                    && log.name().equals(name)
+                    && log.readProducers(producers -> isPast(producers.get(producerId), epoch, sequence))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static boolean isPast(@Nullable ProducerState known, int epoch, long sequence) {
+        return known != null
+                && !known.isOpened()
+                && (known.epoch == epoch
+                        ? known.nextSequence > sequence
+                        : Integer.compareUnsigned(known.epoch, epoch) > 0);
     }
 
     private static Optional<ProducerState.Accepted> batchAt(LogState log, long producerId, int epoch, long sequence) {
