@@ -92,12 +92,23 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
         NewBatch batch = NewBatch.of(request.log(), records.bytes(), records.count(), request.text("traceparent"))
                 .withConditions(
                         request.number("walnut-expected-offset"),
-                        request.number("walnut-writer-epoch").orElse(Command.NO_EPOCH));
+                        request.number("walnut-writer-epoch").orElse(Command.NO_EPOCH))
+                .withLogId(logId(request));
         batch = withKeys(batch, request);
         if (request.has("if-match")) {
             batch = batch.withKeys(batch.keys().withVersions(EntityTags.versions(request.text("if-match"))));
         }
         return receipt(request, service.router().append(call, batch));
+    }
+
+    private static long logId(RestRequest request) throws ProblemException {
+        if (!request.has("walnut-log-id")) {
+            return Command.ANY_LOG;
+        }
+        if (!request.has("walnut-expected-offset")) {
+            throw invalid("Walnut-Log-Id goes only with Walnut-Expected-Offset; add that, or leave the header out");
+        }
+        return RestRequest.parseNumber("Walnut-Log-Id", request.text("walnut-log-id"), 1, Long.MAX_VALUE);
     }
 
     private static RestResponse receipt(RestRequest request, List<TopicRouter.Appended> batches) {
@@ -219,6 +230,7 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
     private RestResponse commitCursor(CallContext call, RestRequest request) throws ServiceException, ProblemException {
         request.requireAtMostOne("offset", "position");
         request.requireAtMostOne("position", "walnut-expected-offset");
+        long logId = logId(request);
         if (request.has("position")) {
             service.cursors()
                     .commit(
@@ -232,18 +244,19 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
         if (changesTopic(request)) {
             service.cursors().commit(call, request.log(), request.required("cursor"), new OffsetSpec.Exact(offset));
         } else {
-            LogInfo _ = service.cursors().commit(call, Command.ANY_LOG, cursorUpdate(request, offset));
+            LogInfo _ = service.cursors().commit(call, logId, cursorUpdate(request, offset));
         }
         return RestResponse.NO_CONTENT;
     }
 
     private RestResponse removeCursor(CallContext call, RestRequest request) throws ServiceException, ProblemException {
         CursorUpdate update = cursorUpdate(request, 0);
+        long logId = logId(request);
         CallContext audited = call.withRequest(() -> "cursor: " + quoted(update.cursor()));
         if (changesTopic(request)) {
             service.cursors().remove(audited, request.log(), update.cursor());
         } else {
-            LogInfo _ = service.cursors().remove(audited, Command.ANY_LOG, update);
+            LogInfo _ = service.cursors().remove(audited, logId, update);
         }
         return RestResponse.NO_CONTENT;
     }

@@ -21,7 +21,7 @@ enum RestRoute {
             "/v1/records/",
             ServiceOperation.APPEND,
             "key format",
-            "content-type traceparent idempotency-key if-match walnut-expected-offset walnut-expected-key-offset walnut-expected-key-log walnut-writer-epoch"),
+            "content-type traceparent idempotency-key if-match walnut-expected-offset walnut-log-id walnut-expected-key-offset walnut-expected-key-log walnut-writer-epoch"),
     APPEND_BATCH("POST", "/v1/batches/", ServiceOperation.APPEND, "key", APPEND.headers),
     WEB_HOOK("POST", "/v1/hooks/", ServiceOperation.APPEND, "access_token", "content-type traceparent idempotency-key"),
     READ(
@@ -47,8 +47,13 @@ enum RestRoute {
             ""),
     GET_CURSOR("GET", "/v1/cursors/", ServiceOperation.DESCRIBE, "cursor consistency", ""),
     COMMIT_CURSOR(
-            "PUT", "/v1/cursors/", ServiceOperation.MOVE_CURSOR, "cursor offset position", "walnut-expected-offset"),
-    REMOVE_CURSOR("DELETE", "/v1/cursors/", ServiceOperation.REMOVE_CURSOR, "cursor", "walnut-expected-offset"),
+            "PUT",
+            "/v1/cursors/",
+            ServiceOperation.MOVE_CURSOR,
+            "cursor offset position",
+            "walnut-expected-offset walnut-log-id"),
+    REMOVE_CURSOR(
+            "DELETE", "/v1/cursors/", ServiceOperation.REMOVE_CURSOR, "cursor", "walnut-expected-offset walnut-log-id"),
     CONFIGURE_QUEUE(
             "PUT",
             "/v1/queues/",

@@ -91,6 +91,7 @@ paths:
             `Record` on each line. The default follows from Content-Type, and is never `records`.
         - $ref: "#/components/parameters/idempotencyKey"
         - $ref: "#/components/parameters/expectedOffset"
+        - $ref: "#/components/parameters/logId"
         - $ref: "#/components/parameters/ifMatch"
         - $ref: "#/components/parameters/expectedKeyOffset"
         - $ref: "#/components/parameters/expectedKeyLog"
@@ -152,6 +153,7 @@ paths:
         - $ref: "#/components/parameters/defaultKey"
         - $ref: "#/components/parameters/idempotencyKey"
         - $ref: "#/components/parameters/expectedOffset"
+        - $ref: "#/components/parameters/logId"
         - $ref: "#/components/parameters/ifMatch"
         - $ref: "#/components/parameters/expectedKeyOffset"
         - $ref: "#/components/parameters/expectedKeyLog"
@@ -293,6 +295,7 @@ paths:
         - {name: offset, in: query, schema: {$ref: "#/components/schemas/Count"}, description: The next offset to read.}
         - {name: position, in: query, schema: {type: string}, description: "Instead of `offset`, the `position` of a page."}
         - $ref: "#/components/parameters/expectedCursor"
+        - $ref: "#/components/parameters/logId"
       responses:
         "204": {description: The cursor is at the offset.}
         default: {$ref: "#/components/responses/Problem"}
@@ -301,6 +304,7 @@ paths:
       summary: Remove a cursor
       parameters:
         - $ref: "#/components/parameters/expectedCursor"
+        - $ref: "#/components/parameters/logId"
       responses:
         "204": {description: The cursor no longer exists.}
         default: {$ref: "#/components/responses/Problem"}
@@ -453,6 +457,11 @@ components:
     keyPrefix: {name: key_prefix, in: query, schema: {type: string}, description: Only records whose keys begin with this.}
     filterHeader: {name: header, in: query, schema: {type: string}, description: "Only records with this header, as NAME=VALUE."}
     startCursor: {name: cursor, in: query, schema: {type: string}, description: Start at this cursor. The cursor does not move.}
+    logId:
+      name: Walnut-Log-Id
+      in: header
+      schema: {type: integer, format: int64, minimum: 1}
+      description: Goes with Walnut-Expected-Offset. The log or partition must have this id, or the request gets 404.
     expectedCursor:
       name: Walnut-Expected-Offset
       in: header

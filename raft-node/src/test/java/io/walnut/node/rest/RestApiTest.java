@@ -252,6 +252,25 @@ class RestApiTest {
     }
 
     @Test
+    void anExpectedOffsetWithAnIdDoesNotHoldInANewLog() throws Exception {
+        createWithThreeRecords("twin");
+        String old = api.get("logs/twin").expect(200).path("id").asText();
+        cluster.client.delete("twin");
+        createWithThreeRecords("twin");
+        String now = api.get("logs/twin").expect(200).path("id").asText();
+        String cursor = "cursors/twin?cursor=c&offset=1";
+
+        api.post("records/twin", "x", "Walnut-Expected-Offset", "3", "Walnut-Log-Id", old)
+                .expect(404, "log_not_found");
+        api.put(cursor, "Walnut-Expected-Offset", "0", "Walnut-Log-Id", old).expect(404, "log_not_found");
+        api.post("records/twin", "x", "Walnut-Log-Id", now).expect(400);
+        api.post("records/twin", "3", "Walnut-Expected-Offset", "3", "Walnut-Log-Id", now)
+                .expect(200);
+        api.put(cursor, "Walnut-Expected-Offset", "0", "Walnut-Log-Id", now).expect(204);
+        assertThat(api.get("records/twin").values()).containsExactly("0", "1", "2", "3");
+    }
+
+    @Test
     void onlyListedPagesMayUseThePort() throws Exception {
         api.put("logs/web").expect(201);
         for (String origin : List.of("null", "http://shop.example.com", RestCluster.ORIGIN + ".example.org")) {

@@ -88,6 +88,14 @@ final class RecordOptions {
     Long expect;
 
     @Option(
+            names = "--log-id",
+            paramLabel = "ID",
+            description =
+                    "With --expect: append only if the log has this id, and so is not a new log of the same name.")
+    @Nullable
+    Long logId;
+
+    @Option(
             names = "--writer-epoch",
             paramLabel = "EPOCH",
             description = "Append only if no writer with a higher epoch has, and all lines as one atomic batch.")
@@ -176,6 +184,11 @@ final class RecordOptions {
                     spec.commandLine(),
                     "--expect-key needs records with a key; add --key, --key-separator or --delete");
         }
+        if (logId != null && expect == null) {
+            throw new ParameterException(
+                    spec.commandLine(), "--log-id goes only with --expect; add that, or leave it out");
+        }
+        UsageErrors.require(spec, "--log-id", logId == null ? 1 : logId, 1);
         UsageErrors.require(spec, "--expect", expect == null ? 0 : expect, 0);
         UsageErrors.require(spec, "--writer-epoch", writerEpoch == null ? 1 : writerEpoch, 1);
     }
@@ -272,7 +285,8 @@ final class RecordOptions {
                         : ByteBuffer.wrap(batch.getFirst().key().orElseThrow()),
                 expectKey == null || expectKey.equals("absent") ? -1 : Long.parseLong(expectKey),
                 expectKeyIn,
-                keyVersions);
+                keyVersions,
+                logId == null ? 0 : logId);
     }
 
     /** Adds all lines to one batch, and returns the size of the input. */

@@ -130,6 +130,13 @@ public final class CursorCommand implements Runnable {
         @Nullable
         Long expected;
 
+        @Option(
+                names = "--log-id",
+                paramLabel = "ID",
+                description = "Set it only if the log has this id, and so is not a new log of the same name.")
+        @Nullable
+        Long logId;
+
         Set(Terminal terminal) {
             super(terminal);
         }
@@ -140,9 +147,13 @@ public final class CursorCommand implements Runnable {
             if (expected != null) {
                 UsageErrors.require(client.spec, "--expect", expected, 0);
             }
+            if (logId != null) {
+                UsageErrors.require(client.spec, "--log-id", logId, 1);
+            }
             List<String> logs = Partitions.orLog(walnut, log);
             Partitions.requireAtMostOne(logs, "OFFSET", "move an existing group with 'walnut group seek'");
-            walnut.commitCursor(CursorMove.of(logs.getFirst(), cursor, expected == null ? -1 : expected, offset));
+            walnut.commitCursor(new CursorMove(
+                    logs.getFirst(), cursor, expected == null ? -1 : expected, offset, 0, logId == null ? 0 : logId));
             // Another client may have moved or removed the cursor since; the row shows an offset and the lag at that
             // offset.
             client.output.print(

@@ -91,6 +91,22 @@ class TopicsByNameTest {
     }
 
     @Test
+    void anIdTellsAPartitionFromThatOfALaterTopic() {
+        PartitionedLog topic = create("twins", 1, LogSettings.KEEP_ALL);
+        long old = walnut.describe("twins/0").id();
+        topic.delete();
+        create("twins", 1, LogSettings.KEEP_ALL);
+        long now = walnut.describe("twins/0").id();
+
+        for (String command : List.of("append twins --expect 0 --log-id ", "cursor set twins c 1 --log-id ")) {
+            assertThat(ports.run("x\n", command + old).err()).contains("has the id " + now);
+            ports.cli("x\n", command + now);
+        }
+        assertThat(ports.run("x\n", "append twins --log-id " + now).err()).contains("only with --expect");
+        assertThat(values("twins/0")).containsExactly("x");
+    }
+
+    @Test
     void aCallOfTheJavaClientTakesTheNameOrNamesTheCallToUse() {
         PartitionedLog topic = create("calls", 3, LogSettings.KEEP_ALL);
         walnut.createLog("jobs");

@@ -66,6 +66,7 @@ public record TopicRoute(
                         part.count,
                         batch.traceparent())
                 .withConditions(batch.expectedOffset(), batch.writerEpoch())
+                .withLogId(batch.logId())
                 .withKeys(
                         (partition == conditional ? batch.keys() : batch.keys().withoutCondition())
                                 .withTopic(scope == null ? null : new NewBatch.TopicPart(part.copies, scope.key())))));
