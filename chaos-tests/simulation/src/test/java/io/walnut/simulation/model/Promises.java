@@ -38,16 +38,12 @@ public final class Promises {
         conditions.merge(payload.value(), condition, Consumer::andThen);
     }
 
-    /**
-     * Demands that no log gets these records twice. A copy below {@code beganAt} shows that the stamp was made for a deleted log of the same
-     * name, with which the batch "can be appended twice" (exceptions.md). Bug: evicted-producer-looks-new.
-     */
-    public void atMostOnce(List<WrittenRecord> batch, long beganAt) {
+    /** Demands that no log gets these records twice. */
+    public void atMostOnce(List<WrittenRecord> batch) {
         batch.forEach(payload -> whenAppended(
                 payload,
                 record -> check(
-                        copies(payload).stream()
-                                .noneMatch(copy -> copy.log.equals(record.log) && copy.offset >= beganAt),
+                        copies(payload).stream().noneMatch(copy -> copy.log.equals(record.log)),
                         "a record is stored once",
                         () -> record + " repeats " + copies(payload))));
     }

@@ -143,11 +143,10 @@ public final class Crowds implements Activity {
             NewBatch batch = newBatch(
                     log.name(),
                     new NewBatch.Stamp(
-                            random.nextLong(1, Long.MAX_VALUE), random.nextInt(3), 0, OptionalLong.of(beganAt)));
+                                    random.nextLong(1, Long.MAX_VALUE), random.nextInt(3), 0, OptionalLong.of(beganAt))
+                            .withLogId(log.id()));
             crowd.appendOnce(2, batch);
-            if (sent(batch).record.log.id == log.id()) {
-                stamped.add(sent(batch));
-            }
+            stamped.add(sent(batch));
         }
         stamped.removeIf(sent -> !sent.record.log.exists());
         if (!stamped.isEmpty()) {

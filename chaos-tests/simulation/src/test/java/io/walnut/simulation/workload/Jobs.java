@@ -380,7 +380,7 @@ public final class Jobs implements Activity {
                                 job.receipt().logId(), QUEUE, job.receipt().offset()),
                         "a result ends its job",
                         record::toString));
-        model.promises.atMostOnce(List.of(result), 0);
+        model.promises.atMostOnce(List.of(result));
         NewBatch batch = consumer.batch(output, List.of(result), null, OptionalLong.empty());
         try {
             AppendReceipt receipt = settle(

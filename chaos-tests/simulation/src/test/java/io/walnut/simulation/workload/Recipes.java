@@ -7,6 +7,7 @@ import io.walnut.node.service.append.NewBatch;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.log.TopicName;
+import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -27,6 +28,7 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import jdk.jfr.Event;
 
 /** The manual's recipes, each with a pause between its read and its write in which anything may happen. */
@@ -122,17 +124,20 @@ public final class Recipes implements Activity {
         LogInfo log = counter.describe(name);
         var next = new WrittenRecord(text, scene.newValue());
         ByteBuffer key = StandardCharsets.UTF_8.encode(next.key());
-        long seen = counter.callAt(
-                        counter.anyNode(random),
-                        scene.reasons()
-                                .logOrTopic(log.name())
-                                .must(Code.INVALID_ARGUMENT, log.name(), found -> !found.findsKeys()),
-                        (node, call) -> node.service()
-                                .reads()
-                                .get(call, TopicName.of(log.name()), key, Consistency.LINEARIZABLE, null))
-                .found()
-                .map(found -> found.record().baseOffset())
-                .orElse(KeyChecks.ABSENT);
+        long askedIndex = model.index();
+        TopicRouter.Versioned answer = counter.callAt(
+                counter.anyNode(random),
+                scene.reasons()
+                        .logOrTopic(log.name())
+                        .must(Code.INVALID_ARGUMENT, log.name(), found -> !found.findsKeys()),
+                (node, call) -> node.service()
+                        .reads()
+                        .get(call, TopicName.of(log.name()), key, Consistency.LINEARIZABLE, null));
+        long seen = answer.found().map(found -> found.record().baseOffset()).orElse(KeyChecks.ABSENT);
+        boolean byVersion = !answer.version().isEmpty() && random.nextInt(4) > 0;
+        if (byVersion) {
+            expectUnchanged(next, name, askedIndex, model.index());
+        }
         if (thinks) {
             think(counter, random);
         }
@@ -147,9 +152,12 @@ public final class Recipes implements Activity {
                     () -> record + " overwrites " + since);
         });
         counter.say("sets " + next + " in " + log.name() + " if the key is still "
-                + (seen < 0 ? "absent" : "at offset " + seen));
+                + (seen < 0 ? "absent" : "at offset " + seen) + (byVersion ? ", by its version" : ""));
         NewBatch batch = counter.batch(log.name(), List.of(next), null, OptionalLong.empty())
-                .withKeys(new NewBatch.Keys(null, key, seen));
+                .withKeys(
+                        byVersion
+                                ? NewBatch.Keys.NONE.withVersions(List.of(answer.version()))
+                                : new NewBatch.Keys(null, key, seen));
         if (random.nextBoolean()) {
             counter.appendOnce(1, batch);
         } else { // an append with a cursor move is a separate command, which other appends can overtake
@@ -161,6 +169,22 @@ public final class Recipes implements Activity {
         }
     }
 
+    /** A version holds only in the log that a get between these two entries has read, and only if the key has had no record since. */
+    private void expectUnchanged(WrittenRecord next, String name, long askedIndex, long answeredIndex) {
+        model.promises.whenAppended(
+                next,
+                record -> check(
+                        LongStream.rangeClosed(askedIndex, answeredIndex)
+                                        .anyMatch(index -> record.log.existsAt(index)
+                                                && record.log.nameAt(index).equals(name))
+                                && record.log.records.values().stream()
+                                        .noneMatch(other -> next.key().equals(other.payload.key())
+                                                && other.appendedIndex > answeredIndex
+                                                && other.removal != ModelRecord.Removal.ABORTED),
+                        "compare-and-set loses no update",
+                        () -> record + " has a version from entry " + answeredIndex));
+    }
+
     private boolean isAbsent(ModelRecord record) {
         return record.payload.value() == null
                 || record.expiresMs() <= scene.scheduler.millis() + model.clocks.slackSince(record.appendedIndex);
@@ -169,7 +193,7 @@ public final class Recipes implements Activity {
     /** An append that expects the end of the log has seen all records before it. */
     private void transfer(RandomGenerator random) throws Exception {
         // upgrades.md: before version 4, "an expected offset is not protected against the commit of a transaction".
-        // KNOWN FAULT: it can hold in a new log of the same name. Bug: ends-at-behind-a-transaction.
+        // Bug: ends-at-behind-a-transaction.
         boolean guaranteed = model.version() >= StateVersion.HIDDEN_RECORDS;
         LogInfo log = bank.describe(scene.anyLog(random));
         Scan seen = bank.read(bank.anyNode(random), log, log.startOffset(), 0);
@@ -179,14 +203,17 @@ public final class Recipes implements Activity {
         var booking = new WrittenRecord(Scene.anyKey(random), scene.newValue());
         model.promises.whenAppended(
                 booking,
-                record -> record.log
-                        .live()
-                        .forEach(other -> check(
-                                !guaranteed || record.log.id != log.id() || seen.records.containsKey(other.offset),
-                                "an expected offset passes over no record",
-                                () -> record + " was written without knowing " + other)));
+                record -> check(
+                        record.log.id == log.id()
+                                && (!guaranteed
+                                        || record.log.live().allMatch(other -> seen.records.containsKey(other.offset))),
+                        "an expected offset passes over no record",
+                        () -> record + " was written after a read of " + seen.records + " in " + log));
         bank.say("appends " + booking + " if " + log.name() + " still ends there");
-        bank.appendOnce(3, bank.batch(log.name(), List.of(booking), null, OptionalLong.of(log.endOffset())));
+        bank.appendOnce(
+                3,
+                bank.batch(log.name(), List.of(booking), null, OptionalLong.of(log.endOffset()))
+                        .withLogId(log.id()));
     }
 
     /** A reader that reaches the end within keep-deletes has a correct table. */
@@ -244,9 +271,10 @@ public final class Recipes implements Activity {
                     + input.name() + " as " + total + " in " + output);
             NewBatch batch = worker.batch(output, List.of(total), null, OptionalLong.empty());
             var move = new CursorUpdate(
-                    input.name(), "work", page.nextOffset, OptionalLong.of(lease.offset()), lease.epoch());
+                            input.name(), "work", page.nextOffset, OptionalLong.of(lease.offset()), lease.epoch())
+                    .withLogId(input.id());
             worker.call(
-                    worker.reasonsToRefuse(batch).log(input.name()).readable(input.name(), move.offset()),
+                    worker.reasonsToRefuse(batch).log(input).readable(input.name(), move.offset()),
                     (node, call) -> node.service().appends().appendAll(call, List.of(batch), List.of(move)));
         }
         if (random.nextInt(3) == 0) {

@@ -20,6 +20,7 @@ import io.walnut.simulation.model.ReadCheck;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.KeyChecks;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -236,15 +237,23 @@ public final class SimulatedClient implements CallContext.Source {
         NewBatch.Stamp stamp = batch.producer();
         if (stamp != null) {
             reasons.may(
-                    Code.OUT_OF_SEQUENCE,
-                    () -> scene.model.returns.mayRefuseAppend(
-                            batch.log(), stamp.producerId(), stamp.epoch(), stamp.sequence()));
+                            Code.OUT_OF_SEQUENCE,
+                            () -> scene.model.returns.mayRefuseAppend(
+                                    batch.log(), stamp.producerId(), stamp.epoch(), stamp.sequence()))
+                    .must(Code.OUT_OF_SEQUENCE, batch.log(), log -> isAnother(log, stamp.logId()));
         }
+        reasons.must(Code.LOG_NOT_FOUND, batch.log(), log -> isAnother(log, batch.logId()));
         if (batch.expectedOffset().isPresent()) {
             reasons.may(Code.OFFSET_MISMATCH, batch.log(), log -> log.stableOffset() < log.end);
         }
         if (!batch.keys().equals(NewBatch.Keys.NONE)) {
             reasons.needs(StateVersion.KEY_CHECKS);
+        }
+        if (!batch.keys().versions().isEmpty()) {
+            // A version is opaque, so only the activity that has read it can tell whether it must hold.
+            reasons.must(Code.INVALID_ARGUMENT, batch.log(), log -> !log.findsKeys())
+                    .may(Code.OVERLOADED, batch.log(), log -> log.stableOffset() < log.end)
+                    .may(Code.KEY_MISMATCH, () -> true);
         }
         if (batch.keys().conditionKey() != null) {
             String key = StandardCharsets.UTF_8
@@ -258,6 +267,10 @@ public final class SimulatedClient implements CallContext.Source {
                             log -> mayDiffer(log, key, batch.keys().keyOffset()));
         }
         return reasons;
+    }
+
+    private static boolean isAnother(ModelLog log, long expectedId) {
+        return expectedId != Command.ANY_LOG && log.id != expectedId;
     }
 
     /** The key of a record in an open transaction has no certain offset. */
@@ -304,9 +317,7 @@ public final class SimulatedClient implements CallContext.Source {
     /** Like {@link #append}, for records that no other call sends. */
     public AppendReceipt appendOnce(int attempts, NewBatch batch) throws ServiceException, InterruptedException {
         List<WrittenRecord> records = WrittenRecord.decode(batch.records());
-        scene.model.promises.atMostOnce(
-                records,
-                batch.producer() == null ? 0 : batch.producer().beganAt().orElse(0));
+        scene.model.promises.atMostOnce(records);
         try {
             return append(attempts, batch);
         } catch (ServiceException e) {

@@ -88,8 +88,8 @@ public final class Writing implements Activity {
             List<WrittenRecord> records = left > 4
                     ? List.of(new WrittenRecord(null, scene.newValue()))
                     : scene.newRecords(random, log.name());
-            scene.model.promises.atMostOnce(records, log.endOffset());
-            var stamp = new NewBatch.Stamp(producerId, 1, sequence, OptionalLong.of(log.endOffset()));
+            scene.model.promises.atMostOnce(records);
+            var stamp = stamp(log, producerId, 1, sequence);
             batches.add(writer.batch(log.name(), records, stamp, OptionalLong.empty()));
             reasons.and(writer.reasonsToRefuse(batches.getLast()));
             sequence += records.size();
@@ -116,9 +116,7 @@ public final class Writing implements Activity {
 
     private void produce(RandomGenerator random, String name, List<WrittenRecord> records) throws Exception {
         LogInfo log = writer.describe(name);
-        NewBatch.Stamp stamp = nextByLog.getOrDefault(
-                log.id(),
-                new NewBatch.Stamp(random.nextLong(1, Long.MAX_VALUE), 0, 0, OptionalLong.of(log.endOffset())));
+        NewBatch.Stamp stamp = nextByLog.getOrDefault(log.id(), stamp(log, random.nextLong(1, Long.MAX_VALUE), 0, 0));
         nextByLog.remove(log.id());
         writer.say("appends " + records + " to " + name + " with sequence " + stamp.sequence());
         try {
@@ -126,10 +124,11 @@ public final class Writing implements Activity {
                     scene.calm ? 4 : 1 + random.nextInt(4), writer.batch(name, records, stamp, OptionalLong.empty()));
             nextByLog.put(
                     log.id(),
-                    new NewBatch.Stamp(stamp.producerId(), 0, stamp.sequence() + records.size(), stamp.beganAt()));
+                    new NewBatch.Stamp(stamp.producerId(), 0, stamp.sequence() + records.size(), stamp.beganAt())
+                            .withLogId(log.id()));
         } catch (ServiceException e) {
             if (writer.inDoubt) {
-                resolve(scene.model.log(log.id()), name, stamp, records.getFirst());
+                resolve(log, stamp, records.getFirst());
             } else if (e.code() == Code.OUT_OF_SEQUENCE && stamp.sequence() > 0) { // the log has forgotten the producer
                 produce(random, name, List.of(new WrittenRecord(null, scene.newValue())));
             } else {
@@ -138,10 +137,15 @@ public final class Writing implements Activity {
         }
     }
 
-    private void resolve(ModelLog log, String name, NewBatch.Stamp stamp, WrittenRecord first) throws Exception {
+    private static NewBatch.Stamp stamp(LogInfo log, long producerId, int epoch, long sequence) {
+        return new NewBatch.Stamp(producerId, epoch, sequence, OptionalLong.of(log.endOffset())).withLogId(log.id());
+    }
+
+    private void resolve(LogInfo log, NewBatch.Stamp stamp, WrittenRecord first) throws Exception {
+        String name = log.name();
         boolean applied = writer.call(
                         scene.reasons()
-                                .log(name)
+                                .log(log)
                                 .needs(StateVersion.SETTINGS)
                                 .may(
                                         Code.OUT_OF_SEQUENCE,
@@ -150,16 +154,9 @@ public final class Writing implements Activity {
                         (node, call) -> node.service().producers().resolve(call, name, stamp))
                 > stamp.sequence();
         writer.say("resolves that its append " + (applied ? "was applied" : "was not applied"));
-        // KNOWN FAULT: a new log of the same name answers that the append was not applied. Bug:
-        // evicted-producer-looks-new.
-        if (log.existsAs(name) || scene.model.named(name).count() == 1) {
-            check(
-                    applied == !scene.model.promises.copies(first).isEmpty(),
-                    "resolve tells the outcome",
-                    first::toString);
-            scene.model.promises.whenAppended(
-                    first, record -> check(!record.log.equals(log), "a resolved outcome is final", record::toString));
-        }
+        check(applied == !scene.model.promises.copies(first).isEmpty(), "resolve tells the outcome", first::toString);
+        scene.model.promises.whenAppended(
+                first, record -> check(false, "a resolved outcome is final", record::toString));
     }
 
     private void appendUnstamped(RandomGenerator random) throws Exception {
@@ -266,10 +263,7 @@ public final class Writing implements Activity {
         writer.appendOnce(
                 2,
                 writer.batch(
-                        log.name(),
-                        List.of(payload),
-                        new NewBatch.Stamp(producerId, opened.epoch(), 0, OptionalLong.of(log.endOffset())),
-                        OptionalLong.empty()));
+                        log.name(), List.of(payload), stamp(log, producerId, opened.epoch(), 0), OptionalLong.empty()));
     }
 
     /** Removes a named producer, or opens it in an epoch of its own choice and appends. The model judges the results. */
@@ -281,10 +275,13 @@ public final class Writing implements Activity {
                 scene.reasons().log(log).needs(StateVersion.SETTINGS),
                 (node, call) -> node.service().producers().open(call, log.name(), log.id(), producerId, epoch, remove));
         if (!remove) {
-            var stamp = new NewBatch.Stamp(producerId, opened.epoch(), 0, OptionalLong.of(log.endOffset()));
+            var stamp = stamp(log, producerId, opened.epoch(), 0);
             writer.call(
                     1,
-                    scene.reasons().log(log.name()).may(Code.OVERLOADED, log.name(), ModelLog::hasQuota),
+                    scene.reasons()
+                            .log(log.name())
+                            .must(Code.OUT_OF_SEQUENCE, log.name(), found -> found.id != log.id())
+                            .may(Code.OVERLOADED, log.name(), ModelLog::hasQuota),
                     (node, call) -> node.service()
                             .appends()
                             .append(
