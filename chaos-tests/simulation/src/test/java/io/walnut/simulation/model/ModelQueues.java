@@ -281,7 +281,7 @@ public final class ModelQueues {
             of(log).forEach(name -> renew(new Key(log.id, name), timeMs));
             return;
         }
-        // upgrades.md: before version 6, "an undelete renews no locks". Bug: undelete-renews-no-locks.
+        // upgrades.md: before version 6, "An undelete renews no locks". Bug: undelete-renews-no-locks.
         check(model.versionAtElection() < 6, "an undelete renews all locks", () -> log.name);
         of(log).forEach(name -> queues.get(new Key(log.id, name)).renewedTerm = model.term());
     }
