@@ -157,6 +157,9 @@ public final class StateVersion {
     /** A log stores its {@link KeyMetadata}, and an append may have conditions on the versions of keys. */
     public static final int KEY_VERSIONS = 6;
 
+    /** Each partition stores its {@link Boundaries}, and a growth by no partition adds one. */
+    public static final int BOUNDARIES = 6;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0");
 

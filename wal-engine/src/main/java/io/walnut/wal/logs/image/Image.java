@@ -4,6 +4,7 @@ import static io.walnut.wal.logs.Varint.putVarint;
 
 import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.Bytes;
 import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LogDetails;
@@ -65,7 +66,7 @@ import org.jspecify.annotations.Nullable;
  *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
  *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged, 16 queues, 32 topic, 64 superseded,
  *              128 soft-deleted, 256 key scopes, 512 imported state, 1024 indexes keys, 2048 pending marks, 4096 returned, 8192 unusual deletion,
- *              16384 key metadata
+ *              16384 key metadata, 32768 boundaries
  *            | if deleted: since + 1 v
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
@@ -82,6 +83,7 @@ import org.jspecify.annotations.Nullable;
  *            | if returned: offset v | original name u16 + UTF-8
  *            | if key metadata is flagged: generation v | forgotten LSN v | forgotten end v | home size + 1 v | stray end v | deleted end v
  *              | switches v | offset v ...
+ *            | if boundaries are flagged: last number v | count v | (number v | end offset v) ...
  *  packs     see {@link ImagePacks}
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
@@ -144,7 +146,9 @@ public final class Image {
 
     static final int KEY_METADATA = 16384;
 
-    static final int KNOWN_FURTHER_FLAGS = 2 * KEY_METADATA - 1;
+    static final int BOUNDARIES = 32768;
+
+    static final int KNOWN_FURTHER_FLAGS = 2 * BOUNDARIES - 1;
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -322,6 +326,7 @@ public final class Image {
                 | (log.pendingMarks().list().isEmpty() ? 0 : PENDING_MARKS)
                 | (log.returnOffset() == 0 && log.originalName().isEmpty() ? 0 : RETURNED)
                 | (log.keyMetadata().equals(KeyMetadata.NONE) ? 0 : KEY_METADATA)
+                | (log.boundaries().equals(Boundaries.NONE) ? 0 : BOUNDARIES)
                 | (log.endWasHidden() ? END_WAS_HIDDEN : 0)
                 | (log.policy().indexKeys() ? INDEX_KEYS : 0)
                 | (log.keyScopes().isEmpty() ? 0 : KEY_SCOPES)
@@ -442,6 +447,18 @@ public final class Image {
         }
         if ((further & KEY_METADATA) != 0) {
             writeKeyMetadata(out, log.keyMetadata());
+        }
+        if ((further & BOUNDARIES) != 0) {
+            writeBoundaries(out, log.boundaries());
+        }
+    }
+
+    private static void writeBoundaries(DataOutputStream out, Boundaries boundaries) throws IOException {
+        putVarint(out, boundaries.last());
+        putVarint(out, boundaries.ends().size());
+        for (Boundaries.Boundary boundary : boundaries.ends()) {
+            putVarint(out, boundary.number());
+            putVarint(out, boundary.endOffset());
         }
     }
 

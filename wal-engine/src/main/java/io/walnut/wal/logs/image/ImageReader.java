@@ -10,6 +10,7 @@ import static io.walnut.wal.logs.image.Image.VERSION;
 
 import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.ImageInput;
 import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LogDetails;
@@ -374,6 +375,9 @@ public final class ImageReader {
                     in.varint(),
                     readSwitches(in)));
         }
+        if ((further & Image.BOUNDARIES) != 0) {
+            log.setBoundaries(readBoundaries(in, log));
+        }
         if ((further & Image.INDEX_KEYS) != 0) {
             log.restorePolicy(log.policy().with(Map.of(LogPolicy.Setting.INDEX_KEYS, 1L)), log.compaction());
         }
@@ -381,6 +385,22 @@ public final class ImageReader {
             log.markEndAsHidden();
         }
         return log;
+    }
+
+    private static Boundaries readBoundaries(ImageInput in, LogState log) throws IOException, MalformedException {
+        long last = in.varint();
+        List<Boundaries.Boundary> ends = new ArrayList<>();
+        var before = new Boundaries.Boundary(0, 0);
+        for (long left = in.varint(); left != 0; left--) {
+            var next = new Boundaries.Boundary(in.varint(), in.varint());
+            if (next.number() <= before.number() || next.number() > last || next.endOffset() <= before.endOffset()) {
+                throw new MalformedException("log '" + log.name() + "' has " + next + " after " + before
+                        + "; expected ascending offsets, and ascending numbers up to " + last);
+            }
+            ends.add(next);
+            before = next;
+        }
+        return new Boundaries(last, ends);
     }
 
     private static List<Long> readSwitches(ImageInput in) throws IOException, MalformedException {

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
@@ -117,6 +118,12 @@ public final class Logs implements LogSeries.Logs {
     public boolean isRenamed(long logId) {
         LogState log = state.byId.stored(logId);
         return log != null && !log.originalName().isEmpty();
+    }
+
+    /** Returns the boundaries of a partition; none if the log does not exist. */
+    public Boundaries boundaries(long logId) {
+        LogState log = state.byId.get(logId);
+        return log == null ? Boundaries.NONE : log.boundaries();
     }
 
     /** Returns the policy of a log; none if the log does not exist. */

@@ -51,6 +51,12 @@ final class SeriesCommands {
 
     Result grow(Command.GrowSeries grow) {
         LogSeries old = grow.series();
+        if (grow.newCount() == old.count()) {
+            return withLogs(old, logs -> {
+                topics.addBoundary(logs.getFirst());
+                return LogStateMachine.done(logs.getFirst());
+            });
+        }
         var grown = new LogSeries(old.name(), old.firstLogId(), grow.newCount());
         return withLogs(
                 old,
@@ -65,6 +71,7 @@ final class SeriesCommands {
                     });
                     if (stored && result instanceof Result.Done) {
                         topics.store(first, first.topic().withPartitions(grow.newCount()));
+                        topics.addBoundary(first);
                     }
                     return result;
                 }));

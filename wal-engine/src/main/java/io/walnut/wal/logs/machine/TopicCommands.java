@@ -265,6 +265,32 @@ final class TopicCommands {
             }
             state.publish(log);
             store(first, first.topic().withPartitions(count));
+            partitionsChanged(first);
+        }
+    }
+
+    /** Logs that merely have numbers may be unrelated, so their consumers wait for each other only once they have grown as a topic. */
+    private void partitionsChanged(LogState first) {
+        if (first.topic().declared() || first.boundaries().last() > 0) {
+            addBoundary(first);
+        }
+    }
+
+    /** Notes where each partition ends, because keys may have other partitions from now on. */
+    void addBoundary(LogState first) {
+        if (state.version() < StateVersion.BOUNDARIES) {
+            return;
+        }
+        List<LogState> partitions = partitionsOf(first);
+        long last = partitions.stream()
+                .mapToLong(log -> log.boundaries().last())
+                .max()
+                .orElseThrow();
+        partitions.forEach(state.byId::beforeChange);
+        synchronized (first) { // see TopicTable.boundaries
+            for (LogState log : partitions) {
+                log.setBoundaries(log.boundaries().with(last + 1, log.endOffset(), partitions.size()));
+            }
         }
     }
 
@@ -299,6 +325,9 @@ final class TopicCommands {
         state.byName.put(log);
         if (!replaces) {
             store(first, first.topic().withPartitions(count));
+        }
+        if (count > 1 || replaces) {
+            partitionsChanged(first);
         }
     }
 
@@ -360,6 +389,7 @@ final class TopicCommands {
     void leave(LogState log) {
         LogState first = topics.firstOf(log);
         if (first != null && !first.equals(log)) {
+            partitionsChanged(first); // first, so that the log has its place among the others if it is undeleted
             store(first, first.topic().withPartitions(LogName.partitionNumber(log.name())));
             state.keys.metadata.partitionDeleted(first, log);
             state.keys.regrouped(first);

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.StateVersion;
@@ -7,6 +8,7 @@ import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.state.LogState;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -39,6 +41,21 @@ public final class TopicTable {
     public int partitions(String name) {
         LogState first = first(name);
         return first == null ? 0 : areStored() ? first.topic().partitions() : guess.count(name);
+    }
+
+    /** Returns the boundaries of each partition, as they were at one moment. */
+    public List<Boundaries> boundaries(String name) {
+        LogState first = first(name);
+        if (first == null) {
+            return List.of();
+        }
+        List<Boundaries> all = new ArrayList<>();
+        synchronized (first) { // held while a boundary is added
+            for (LogState log = first; log != null; log = state.log(name + "/" + all.size())) {
+                all.add(log.boundaries());
+            }
+        }
+        return all;
     }
 
     /** Returns the topic of which a log is a partition. */

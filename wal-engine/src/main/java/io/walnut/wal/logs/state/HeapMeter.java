@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.state;
 
+import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.HeapUsage.Amount;
 import io.walnut.wal.logs.TopicState;
@@ -36,6 +37,7 @@ public final class HeapMeter {
     private static final int TOPIC_BYTES = 64;
     private static final int DELETION_BYTES = 96;
     private static final int TOPIC_ITEM_BYTES = 32;
+    private static final int BOUNDARY_BYTES = 36;
 
     private final LogsById byId;
     private Set<Long> changing = new HashSet<>();
@@ -87,6 +89,12 @@ public final class HeapMeter {
                                         + topic.queues().size());
     }
 
+    private static long boundaryBytes(Boundaries boundaries) {
+        return boundaries.last() == 0
+                ? 0
+                : BOUNDARY_BYTES * (1L + boundaries.ends().size());
+    }
+
     private static long recoveryBytes(LogState log) {
         return log.importedState().length
                 + (long) TOPIC_ITEM_BYTES * log.keyScopes().size()
@@ -125,6 +133,7 @@ public final class HeapMeter {
                                             + stringBytes(log.attributes())
                                             + stringBytes(log.originalName())
                                             + topicBytes(log.topic())
+                                            + boundaryBytes(log.boundaries())
                                             + recoveryBytes(log)
                                     : 0));
             producerCount += (long) sign * log.producerCount();

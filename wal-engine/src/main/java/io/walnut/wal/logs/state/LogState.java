@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.state;
 
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.LogDetails;
@@ -82,6 +83,7 @@ public final class LogState extends BatchIndex {
         OffsetRanges superseded = OffsetRanges.NONE;
         PendingMarks pendingMarks = PendingMarks.NONE;
         KeyMetadata keys = KeyMetadata.NONE;
+        Boundaries boundaries = Boundaries.NONE;
         long writerEpoch;
         long deletedMs;
         long returnOffset;
@@ -111,6 +113,7 @@ public final class LogState extends BatchIndex {
             own.superseded = superseded;
             own.pendingMarks = pendingMarks;
             own.keys = keys;
+            own.boundaries = boundaries;
             own.writerEpoch = writerEpoch;
             own.deletedMs = deletedMs;
             own.returnOffset = returnOffset;
@@ -887,10 +890,23 @@ public final class LogState extends BatchIndex {
         return policy().compactByKey() != keyMetadata().isSwitchedSince(offset);
     }
 
+    public synchronized Boundaries boundaries() {
+        return extras == null ? Boundaries.NONE : extras.boundaries;
+    }
+
+    public synchronized void setBoundaries(Boundaries boundaries) {
+        if (!boundaries.equals(boundaries())) {
+            extras().boundaries = boundaries;
+        }
+    }
+
     /** Drops what a state of this version cannot store. For the copy of a log in a restore. */
     public synchronized void limitTo(int stateVersion) {
         if (stateVersion < StateVersion.KEY_VERSIONS) {
             setKeyMetadata(KeyMetadata.NONE);
+        }
+        if (stateVersion < StateVersion.BOUNDARIES) {
+            setBoundaries(Boundaries.NONE);
         }
     }
 

@@ -1,0 +1,49 @@
+package io.walnut.wal.logs;
+
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * Where a partition ended at the boundaries of its topic. A boundary cuts through all partitions at a point of the Raft log at which keys
+ * move between them. A consumer keeps the order of keys if it passes a boundary only after it has reached that boundary in all partitions.
+ * Stored from {@link StateVersion#BOUNDARIES} on.
+ *
+ * @param last the number of the topic's last boundary, or 0 if it has none
+ * @param ends the boundaries before which this partition got records. Invariant: both their numbers and their offsets ascend
+ */
+public record Boundaries(long last, List<Boundary> ends) {
+    public static final Boundaries NONE = new Boundaries(0, List.of());
+
+    /** The partition had the records below {@code endOffset} when the topic got this boundary. */
+    public record Boundary(long number, long endOffset) {
+        /** Follows the records that were appended after the last boundary. */
+        public static final Boundary FUTURE = new Boundary(Long.MAX_VALUE, Long.MAX_VALUE);
+    }
+
+    public Boundaries {
+        ends = List.copyOf(ends);
+    }
+
+    /** Returns the first boundary that follows the record at an offset. */
+    public Boundary after(long offset) {
+        int found =
+                Collections.binarySearch(ends, new Boundary(0, offset), Comparator.comparingLong(Boundary::endOffset));
+        int next = found < 0 ? -found - 1 : found + 1;
+        return next < ends.size() ? ends.get(next) : Boundary.FUTURE;
+    }
+
+    /** Adds a boundary, and forgets the oldest ones beyond the limit for a topic of this size. */
+    public Boundaries with(long number, long endOffset, int partitions) {
+        if (endOffset == (ends.isEmpty() ? 0 : ends.getLast().endOffset())) {
+            return new Boundaries(number, ends);
+        }
+        int limit = Math.clamp(100_000 / partitions, 10, 1_000);
+        return new Boundaries(
+                number,
+                Stream.concat(ends.stream(), Stream.of(new Boundary(number, endOffset)))
+                        .skip(Math.max(0, ends.size() + 1 - limit))
+                        .toList());
+    }
+}
