@@ -20,6 +20,7 @@ import io.walnut.protocol.v1.TailRequest;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** One Read or Tail call. It runs in its own virtual thread, which gRPC's callbacks for readiness and cancellation unpark. */
@@ -28,6 +29,7 @@ final class ReadStream implements ReadSink {
     private final GrpcErrors errors;
 
     private boolean heartbeats;
+    private LongUnaryOperator lastBoundary = _ -> 0;
 
     private interface Work {
         void run(CallContext call) throws ServiceException;
@@ -39,6 +41,7 @@ final class ReadStream implements ReadSink {
     }
 
     void read(ReadOperations reads, ReadRequest request) {
+        lastBoundary = reads::lastBoundary;
         start(call -> {
             ReadSpec spec = new ReadSpec(
                     request.getLog(),
@@ -53,6 +56,7 @@ final class ReadStream implements ReadSink {
     }
 
     void tail(ReadOperations reads, TailRequest request) {
+        lastBoundary = reads::lastBoundary;
         heartbeats = request.getHeartbeatMs() != 0;
         start(call -> {
             ReadSpec spec = new ReadSpec(
@@ -139,6 +143,7 @@ final class ReadStream implements ReadSink {
                         .setSealed(log.sealed())
                         .setLogId(log.id())
                         .setBeats(heartbeats)
+                        .setLastBoundary(lastBoundary.applyAsLong(log.id()))
                         .build()));
     }
 }

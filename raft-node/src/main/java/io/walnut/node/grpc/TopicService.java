@@ -20,6 +20,8 @@ import io.walnut.node.service.topic.TopicDescription;
 import io.walnut.node.service.topic.TopicOperations;
 import io.walnut.node.service.topic.TopicRoute;
 import io.walnut.node.service.topic.TopicSummary;
+import io.walnut.protocol.v1.AddBoundaryRequest;
+import io.walnut.protocol.v1.AddBoundaryResponse;
 import io.walnut.protocol.v1.AlterTopicRequest;
 import io.walnut.protocol.v1.AlterTopicResponse;
 import io.walnut.protocol.v1.AppendRequest;
@@ -31,6 +33,8 @@ import io.walnut.protocol.v1.DescribeTopicRequest;
 import io.walnut.protocol.v1.DescribeTopicResponse;
 import io.walnut.protocol.v1.FenceTopicRequest;
 import io.walnut.protocol.v1.FenceTopicResponse;
+import io.walnut.protocol.v1.FindBoundariesRequest;
+import io.walnut.protocol.v1.FindBoundariesResponse;
 import io.walnut.protocol.v1.FindOffsetsRequest;
 import io.walnut.protocol.v1.FindOffsetsResponse;
 import io.walnut.protocol.v1.GrowTopicRequest;
@@ -252,6 +256,31 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
             topics.offsets(call, ServiceOperation.READ, series, LogMessages.offsetSpec(request.getAt()), consistency)
                     .forEach(found -> response.addOffsets(found.offset()));
             return response.build();
+        });
+    }
+
+    @Override
+    public void findBoundaries(FindBoundariesRequest request, StreamObserver<FindBoundariesResponse> client) {
+        errors.answer(client, () -> {
+            var response = FindBoundariesResponse.newBuilder();
+            for (TopicOperations.BoundariesAfter found : topics.boundaries(
+                    CallContexts.current(),
+                    request.getLog(),
+                    request.getCursor(),
+                    ReadStream.consistency(request.getConsistency()))) {
+                var partition =
+                        response.addPartitionsBuilder().setLog(found.log()).setOffset(found.offset());
+                found.ends().forEach(end -> partition.addNumbers(end.number()).addEndOffsets(end.endOffset()));
+            }
+            return response.build();
+        });
+    }
+
+    @Override
+    public void addBoundary(AddBoundaryRequest request, StreamObserver<AddBoundaryResponse> client) {
+        errors.answer(client, () -> {
+            topics.addBoundary(CallContexts.current(), name(request.getTopic()));
+            return AddBoundaryResponse.getDefaultInstance();
         });
     }
 

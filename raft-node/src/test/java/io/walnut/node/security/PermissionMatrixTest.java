@@ -103,6 +103,8 @@ class PermissionMatrixTest {
             Undelete             | delete   | name: '%s' new_name: 'own/x'
             Purge                | delete   | name: '%s'
             FindOffsets          | read     | topic {name: '%s'}
+            FindBoundaries       | read     | log: '%s'
+            AddBoundary          | append   | topic {name: '%s'}
             ReadHistory          | read     | topic {name: '%s'}
             RouteRecords         | append   | topic {name: '%s'}
             ListTopics           | some     | prefix: '%s'

@@ -75,7 +75,11 @@ public final class ReadOperations {
             throws ServiceException {
         LogInfo log = open(call, spec);
         try (ReadSession session = session(call, spec, sink)) {
-            session.read(log, maxRecords > 0 ? maxRecords : Long.MAX_VALUE, maxBytes > 0 ? maxBytes : Long.MAX_VALUE);
+            session.read(
+                    log,
+                    Long.MAX_VALUE,
+                    maxRecords > 0 ? maxRecords : Long.MAX_VALUE,
+                    maxBytes > 0 ? maxBytes : Long.MAX_VALUE);
         }
     }
 
@@ -151,13 +155,14 @@ public final class ReadOperations {
         return new TopicScan(replica, this, metrics, call, series, checked, filter, consistency);
     }
 
-    /** Like {@link #read}, for a log that a scan has opened. Does not count as a request. */
-    void read(CallContext call, LogInfo log, ReadSpec spec, long maxRecords, long maxBytes, ReadSink sink)
+    /** Like {@link #read}, for a log that a scan has opened, and at most up to the end of a batch. Does not count as a request. */
+    void read(
+            CallContext call, LogInfo log, ReadSpec spec, long toOffset, long maxRecords, long maxBytes, ReadSink sink)
             throws ServiceException {
         call.authorize(ServiceOperation.READ, log.name());
         LogLookup.checkWithin(log, spec.fromOffset());
         try (ReadSession session = session(call, spec, sink)) {
-            session.read(log, maxRecords, maxBytes);
+            session.read(log, toOffset, maxRecords, maxBytes);
         }
     }
 
@@ -207,6 +212,11 @@ public final class ReadOperations {
     /** Returns the offset below which no record of a log belongs to an open transaction. */
     public long stableOffset(LogInfo log) {
         return replica.stableOffset(log);
+    }
+
+    /** Returns the number of the last boundary of a partition's topic, or 0. */
+    public long lastBoundary(long logId) {
+        return replica.logs().boundaries(logId).last();
     }
 
     /** Starts to watch logs. The caller should then look at them once more before it waits. */

@@ -66,8 +66,8 @@ final class ReadSession implements AutoCloseable {
         this.skips = key == null ? null : new KeySkips(replica, key);
     }
 
-    void read(LogInfo atStart, long maxRecords, long maxBytes) throws ServiceException {
-        LogInfo log = stablePart(atStart);
+    void read(LogInfo atStart, long toOffset, long maxRecords, long maxBytes) throws ServiceException {
+        LogInfo log = upTo(stablePart(atStart), toOffset);
         boolean compactedAtStart = isOrWasCompacted(log);
         long recordsLeft = maxRecords;
         long bytesLeft = maxBytes;
@@ -78,7 +78,7 @@ final class ReadSession implements AutoCloseable {
             if (page.compacted().size() > 0 && (compactedAtStart || isOrWasCompacted(log))) {
                 // The records that superseded these may be newer than the call. Without them the reader would miss
                 // their keys.
-                log = current(log);
+                log = upTo(current(log), toOffset);
             }
             recordsLeft -= page.recordsFrom(next);
             bytesLeft -= page.bytes();
@@ -212,7 +212,10 @@ final class ReadSession implements AutoCloseable {
 
     /** For a reader, a log ends at its stable offset, and is not sealed while a transaction may still add to that part. */
     private LogInfo stablePart(LogInfo log) {
-        long end = Math.max(replica.stableOffset(log), spec.fromOffset());
+        return upTo(log, Math.max(replica.stableOffset(log), spec.fromOffset()));
+    }
+
+    private static LogInfo upTo(LogInfo log, long end) {
         return end >= log.endOffset()
                 ? log
                 : new LogInfo(log.id(), log.name(), log.startOffset(), end, false, log.createdMs(), log.lastAppendMs());

@@ -9,6 +9,7 @@ import io.walnut.node.service.log.LogOffset;
 import io.walnut.node.service.log.TopicPosition;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.state.LogWatch;
+import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.LogSeries;
 import java.time.Duration;
@@ -20,7 +21,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the partitions of a topic in turn, including those that are added meanwhile. It also reads a single log. The records of each
- * partition keep their order. For one thread.
+ * partition keep their order, and the scan passes one of the topic's {@link Boundaries} only when it has reached it in all partitions. For
+ * one thread.
  *
  * <pre>
  *  while (scan.await(timeout, cancelled)) {
@@ -43,6 +45,9 @@ public final class TopicScan implements AutoCloseable {
 
     /** The partition that {@link #chooseNext} has chosen. */
     private int current;
+
+    /** Up to where the current partition may be read. */
+    private long currentLimit = Long.MAX_VALUE;
 
     TopicScan(
             LogReplica replica,
@@ -112,9 +117,24 @@ public final class TopicScan implements AutoCloseable {
                 at.offset(), replica.stableOffset(replica.find(at.log().id()).orElse(at.log())));
     }
 
-    /** Returns whether no log has a record after the position. */
+    /** Returns whether no record can be read now. An open transaction before a boundary holds back all that follows the boundary. */
     public boolean isAtEnd() {
-        return offsets.stream().allMatch(each -> each.offset() == readableEnd(each));
+        long first = firstBoundary();
+        return offsets.stream()
+                .allMatch(each ->
+                        each.offset() == readableEnd(each) || nextBoundary(each).number() > first);
+    }
+
+    private Boundaries.Boundary nextBoundary(LogOffset at) {
+        return replica.logs().boundaries(at.log().id()).after(at.offset());
+    }
+
+    /** Returns the number of the first boundary that the scan has not reached in all partitions. */
+    private long firstBoundary() {
+        return offsets.stream()
+                .mapToLong(each -> nextBoundary(each).number())
+                .min()
+                .orElseThrow();
     }
 
     /** Counts this scan among the node's open tails until it is closed. */
@@ -156,7 +176,8 @@ public final class TopicScan implements AutoCloseable {
 
     /** Makes the next log with unread records the current one. Returns false if there is none. */
     public boolean chooseNext() throws ServiceException {
-        addNewPartitions();
+        boolean _ = addNewPartitions();
+        long first = Boundaries.Boundary.FUTURE.number();
         for (int step = 1; step <= offsets.size(); step++) {
             int number = (current + step) % offsets.size();
             LogOffset known = offsets.get(number);
@@ -164,24 +185,41 @@ public final class TopicScan implements AutoCloseable {
                     .filter(now -> now.name().equals(known.log().name())) // it may be back under another name
                     .orElseThrow(() -> ServiceException.deleted(known.log().name()));
             offsets.set(number, new LogOffset(log, known.offset()));
-            if (known.offset() < replica.stableOffset(log)) {
+            if (known.offset() >= replica.stableOffset(log)) {
+                continue;
+            }
+            // Looked up after the log's end, so that every boundary and partition that is older than its records is
+            // seen.
+            Boundaries own = replica.logs().boundaries(log.id());
+            Boundaries.Boundary next = own.after(known.offset());
+            if (isTopic() && own.last() > 0 && next.number() <= first) {
+                if (addNewPartitions()) {
+                    return chooseNext();
+                }
+                first = firstBoundary();
+            }
+            if (next.number() <= first) {
                 current = number;
+                currentLimit = isTopic() ? Math.min(next.endOffset(), log.endOffset()) : Long.MAX_VALUE;
                 return true;
             }
         }
         return false;
     }
 
-    private void addNewPartitions() throws ServiceException {
+    /** Returns whether there was one. */
+    private boolean addNewPartitions() throws ServiceException {
+        int before = offsets.size();
         while (isTopic()) {
             Optional<LogInfo> added = replica.find(series.logName(offsets.size()));
             if (added.isEmpty()) {
-                return;
+                break;
             }
             offsets.add(new LogOffset(added.get(), 0));
             checkSize();
             stopWatching();
         }
+        return offsets.size() > before;
     }
 
     /** Sends records of the current log to a sink, which calls {@link #advance}. */
@@ -191,6 +229,7 @@ public final class TopicScan implements AutoCloseable {
                 call,
                 log,
                 new ReadSpec(log.name(), log.id(), current().offset(), Consistency.LOCAL, null, filter, true),
+                currentLimit,
                 maxRecords,
                 maxBytes,
                 sink);

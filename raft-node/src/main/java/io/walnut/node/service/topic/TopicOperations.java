@@ -4,6 +4,7 @@ import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.CallRunner;
 import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.RequestMemory;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.log.LogCatalog;
@@ -17,6 +18,7 @@ import io.walnut.node.service.log.TopicPosition;
 import io.walnut.node.service.log.WebHook;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
+import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogInfo;
@@ -62,6 +64,9 @@ public final class TopicOperations {
 
     /** The offset of a cursor in each log, and its total lag. */
     public record CursorPosition(List<LogOffset> offsets, long lag) {}
+
+    /** The boundaries of a partition that follow an offset. */
+    public record BoundariesAfter(String log, long offset, List<Boundaries.Boundary> ends) {}
 
     public TopicOperations(
             LogReplica replica,
@@ -258,6 +263,51 @@ public final class TopicOperations {
         if (count > series.count()) {
             catalog.grow(call, series, count);
         }
+    }
+
+    /** See {@link LogCatalog#addBoundary}. */
+    public void addBoundary(CallContext call, TopicName name) throws ServiceException {
+        admit(call, ServiceOperation.APPEND, name);
+        leader.requireLeader();
+        catalog.addBoundary(call, lookup.resolve(call, name, Consistency.LINEARIZABLE));
+    }
+
+    /**
+     * Returns the boundaries of the topic of a log, in the partitions that the caller may read. Omits partitions without any.
+     *
+     * @param cursor the boundaries that this cursor has reached are left out; empty for all
+     */
+    public List<BoundariesAfter> boundaries(CallContext call, String log, String cursor, Consistency consistency)
+            throws ServiceException {
+        return calls.run(call, ServiceOperation.READ, log, () -> {
+            LogInfo _ = lookup.find(call, log, Command.ANY_LOG, consistency);
+            KnownTopic topic = replica.topics().of(log).orElse(null);
+            List<BoundariesAfter> found = new ArrayList<>();
+            if (topic == null) {
+                return found;
+            }
+            call.reserve((long) RequestMemory.PARTITION_BYTES * topic.partitions());
+            List<Boundaries> all = replica.topics().boundaries(topic.name());
+            for (int number = 0; number < all.size(); number++) {
+                String name = topic.partition(number);
+                long offset = cursor.isEmpty() ? 0 : cursorOrStart(name, cursor);
+                List<Boundaries.Boundary> ends = all.get(number).ends().stream()
+                        .filter(boundary -> boundary.endOffset() > offset)
+                        .toList();
+                if (!ends.isEmpty() && call.may(ServiceOperation.READ, name)) {
+                    found.add(new BoundariesAfter(name, offset, ends));
+                }
+            }
+            return found;
+        });
+    }
+
+    /** A partition that has just been deleted holds back no one. */
+    private long cursorOrStart(String log, String cursor) {
+        CursorState state = replica.cursors(log).get(cursor);
+        return state != null
+                ? state.offset()
+                : replica.find(log).map(LogInfo::startOffset).orElse(Long.MAX_VALUE);
     }
 
     /** Raises the writer epoch of a log, or of all partitions at once. */
