@@ -24,12 +24,24 @@ final class LeasedLog {
     private final Consumer<Throwable> onFailure;
     private final CountDownLatch ended = new CountDownLatch(1);
     private final CountDownLatch stopped = new CountDownLatch(1);
+    private final GroupProgress progress;
     private volatile @Nullable LogReader reader;
 
-    LeasedLog(Walnut walnut, CursorLease lease, BatchProcessor.Options options, Consumer<Throwable> onFailure) {
+    /** The records below {@code limit} may be processed, unless the topic has a later boundary than {@code lastBoundary}. */
+    private long limit = TopicBoundaries.FUTURE;
+
+    private long lastBoundary;
+
+    LeasedLog(
+            Walnut walnut,
+            CursorLease lease,
+            BatchProcessor.Options options,
+            GroupProgress progress,
+            Consumer<Throwable> onFailure) {
         this.walnut = walnut;
         this.lease = lease;
         this.options = options;
+        this.progress = progress;
         this.onFailure = onFailure;
         this.processor = new BatchProcessor(walnut, lease, options, stopped, onFailure);
     }
@@ -61,16 +73,17 @@ final class LeasedLog {
                 try {
                     tail.takeArrived(records, options.maxRecords(), MAX_BATCH_BYTES);
                 } catch (WalnutException.OffsetTrimmed e) {
-                    skipGap(records, e.startOffset(), e);
+                    skipGap(tail, records, e.startOffset(), e);
                     return;
                 } catch (WalnutException.ChecksumMismatch e) {
                     if (!e.isLossAccepted()) {
                         throw e;
                     }
-                    skipGap(records, e.endOffset(), e);
+                    skipGap(tail, records, e.endOffset(), e);
                     return;
                 }
-                processor.process(records);
+                process(tail, records);
+                skipTo(tail.nextOffset());
                 if (tail.isAtEnd()) {
                     stopped.await(); // a sealed log stays leased, or the workers would keep taking it
                 }
@@ -78,9 +91,32 @@ final class LeasedLog {
         }
     }
 
+    /** Processes the records, and waits for the rest of the group at each boundary. */
+    private void process(LogReader tail, List<StoredRecord> records) throws Exception {
+        for (List<StoredRecord> rest = records; !rest.isEmpty() && isWorking(); ) {
+            long offset = rest.get(0).offset();
+            if (offset >= limit || tail.lastBoundary() > lastBoundary) {
+                skipTo(offset);
+                limit = progress.awaitTurn(name(), offset, stopped, onFailure);
+                lastBoundary = tail.lastBoundary();
+            }
+            List<StoredRecord> part = TopicBoundaries.below(limit, rest);
+            processor.process(part);
+            rest = rest.subList(part.size(), rest.size());
+        }
+    }
+
+    /** Moves the cursor past compacted and aborted records, because other partitions may wait for it to reach a boundary. */
+    private void skipTo(long offset) {
+        if (isWorking() && offset > processor.cursor()) {
+            processor.skipTo(offset);
+        }
+    }
+
     /** Processes the records before a gap, and continues behind it. */
-    private void skipGap(List<StoredRecord> before, long endOffset, WalnutException gap) throws Exception {
-        processor.process(before);
+    private void skipGap(LogReader tail, List<StoredRecord> before, long endOffset, WalnutException gap)
+            throws Exception {
+        process(tail, before);
         if (isWorking()) {
             processor.skipTo(endOffset);
             onFailure.accept(gap);

@@ -118,17 +118,36 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
 
     /**
      * Waits for the next record, and adds it to {@code records} along with any that have already arrived, up to the limits. Adds nothing if
-     * the reader has reached its end.
+     * the reader has reached its end, or has only passed offsets that have no record for it.
      */
     void takeArrived(List<StoredRecord> records, int maxRecords, int maxBytes) {
         long bytes = 0;
-        for (StoredRecord record = next(); record != null; record = poll(Duration.ZERO)) {
+        for (StoredRecord record = awaitProgress(); record != null; record = poll(Duration.ZERO)) {
             records.add(record);
             bytes += record.record().contentBytes();
             if (records.size() == maxRecords || bytes >= maxBytes) {
                 return;
             }
         }
+    }
+
+    private @Nullable StoredRecord awaitProgress() {
+        for (long from = nextOffset; ; ) {
+            StoredRecord record = take();
+            if (record != null) {
+                return record;
+            }
+            nextOffset = fetcher.nextOffset();
+            if (nextOffset > from || isAtEnd()) {
+                return null;
+            }
+            boolean unused = fetcher.fetch(Long.MAX_VALUE);
+        }
+    }
+
+    /** Returns a number that no boundary before the records so far exceeds; see {@link TopicBoundaries}. */
+    long lastBoundary() {
+        return fetcher.lastBoundary();
     }
 
     private @Nullable StoredRecord take() {

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
 /**
@@ -155,9 +156,14 @@ public final class PartitionedLog {
                         + "'; expected one. Append them one by one, or with appendAll");
             }
             TopicRouting.Part first = parts.get(0);
-            return parts.size() > 1 || condition.hasKeys()
-                    ? send(parts).get(0)
-                    : walnut.appendToLog(first.append().log(), condition, first.scope() != null, records);
+            if (parts.size() > 1 || condition.hasKeys()) {
+                return send(parts).get(0);
+            }
+            try {
+                return walnut.appendToLog(first.append().log(), condition, first.scope() != null, records);
+            } finally {
+                routing.sent(parts);
+            }
         });
     }
 
@@ -185,7 +191,11 @@ public final class PartitionedLog {
         routing.awaitInFlight();
         var request = AppendAllRequest.newBuilder();
         parts.forEach(part -> request.addAppends(part.request()));
-        return walnut.atomicAppends.append(request.build());
+        try {
+            return walnut.atomicAppends.append(request.build());
+        } finally {
+            routing.sent(parts);
+        }
     }
 
     /**
@@ -206,6 +216,7 @@ public final class PartitionedLog {
         String log = parts.get(0).append().log();
         PendingBatch batch = walnut.pipelines.append(log, BatchEncoder.encode(record), AppendCondition.NONE);
         routing.noteInFlight(log, batch);
+        routing.sent(parts);
         return batch.future;
     }
 
@@ -256,14 +267,31 @@ public final class PartitionedLog {
     }
 
     /**
-     * Reads the given partitions, one after the other, each up to its current end.
+     * Reads the given partitions, one after the other, each up to its current end. If the topic has grown, it first reads them all up to
+     * the growth.
      *
      * @param from from {@link #offsets} or {@link #cursor}
      * @param options adds to the options of each partition, as in {@code each -> each.keyPrefix(prefix)}
      */
     public TopicReader read(Map<String, Long> from, UnaryOperator<ReadOptions> options) {
-        return new TopicReader(
-                this, from, false, (log, offset) -> walnut.read(log, options.apply(ReadOptions.from(offset))));
+        return new TopicReader(walnut, this, from, false, startingAt(from, options));
+    }
+
+    /**
+     * Like {@link #read(Map, UnaryOperator)}, with a start and options of its own for each partition.
+     *
+     * @param options called with the name of a partition when the reader first gets to it. Until then, the reader's offset there is 0
+     */
+    public TopicReader readEach(List<String> partitions, Function<String, ReadOptions> options) {
+        Map<String, Long> from = new LinkedHashMap<>();
+        partitions.forEach(log -> from.put(log, 0L));
+        return new TopicReader(walnut, this, from, false, options);
+    }
+
+    private static Function<String, ReadOptions> startingAt(
+            Map<String, Long> from, UnaryOperator<ReadOptions> options) {
+        Map<String, Long> offsets = Map.copyOf(from);
+        return log -> options.apply(ReadOptions.from(offsets.getOrDefault(log, 0L)));
     }
 
     /** Reads the given partitions with the default options. */
@@ -276,8 +304,7 @@ public final class PartitionedLog {
      * later, is read from offset 0.
      */
     public TopicReader tail(Map<String, Long> from, UnaryOperator<ReadOptions> options) {
-        return new TopicReader(
-                this, from, true, (log, offset) -> walnut.tail(log, options.apply(ReadOptions.from(offset))));
+        return new TopicReader(walnut, this, from, true, startingAt(from, options));
     }
 
     /** Tails all partitions with the default options. */
@@ -345,8 +372,8 @@ public final class PartitionedLog {
     }
 
     /**
-     * Adds partitions until the topic has this many. Most keys then have another partition, so a consumer can get a key's new records
-     * before its older ones.
+     * Adds partitions until the topic has this many. Most keys then have another partition. Workers and readers of the topic still
+     * get the records from before the growth first, but Kafka's consumers do not.
      *
      * @throws WalnutException.InvalidRequest if the topic has more partitions already
      * @throws WalnutException.Refused if the name is that of a single log

@@ -155,6 +155,12 @@ public final class ReadOptions {
         return with(Gap.Kind.LOST);
     }
 
+    /** Returns the options for the rest of a read that has delivered some records. */
+    ReadOptions resumedAt(long offset, long delivered) {
+        long left = maxRecords == Long.MAX_VALUE ? maxRecords : maxRecords - delivered;
+        return new ReadOptions(offset, left, endpoint, freshness, filter, skipped, onGap);
+    }
+
     private ReadOptions with(Freshness.Builder changed) {
         return new ReadOptions(from, maxRecords, endpoint, changed.build(), filter, skipped, onGap);
     }

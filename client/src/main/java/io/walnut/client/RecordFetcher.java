@@ -83,6 +83,9 @@ final class RecordFetcher {
     /** Batches with a wrong checksum in a row, on whatever nodes. */
     private int damaged;
 
+    /** The highest number of a topic's last boundary that a message has had. */
+    private long lastBoundary;
+
     private volatile long endOffset = -1;
     private volatile boolean closed;
     private volatile boolean clientClosed;
@@ -119,6 +122,10 @@ final class RecordFetcher {
     /** Returns the end of the log according to the last message, or -1 before the first one. */
     long endOffset() {
         return endOffset;
+    }
+
+    long lastBoundary() {
+        return lastBoundary;
     }
 
     /** Makes {@link #fetch} return, and makes this the end of the reader. */
@@ -354,6 +361,7 @@ final class RecordFetcher {
                     + " now has another log of that name");
         }
         logId = message.getLogId();
+        lastBoundary = Math.max(lastBoundary, message.getLastBoundary());
         long before = received.next();
         try {
             received.accept(message, endpoint);

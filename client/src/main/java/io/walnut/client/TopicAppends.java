@@ -101,6 +101,7 @@ final class TopicAppends {
                 () -> rerouting(() -> {
                     var routed = request.toBuilder().clearAppends();
                     List<Integer> firsts = new ArrayList<>();
+                    List<Runnable> afterwards = new ArrayList<>();
                     for (AppendRequest append : request.getAppendsList()) {
                         AppendCondition condition = appends.get(firsts.size()).condition();
                         PartitionedLog topic = known.get(append.getLog());
@@ -108,13 +109,17 @@ final class TopicAppends {
                         if (topic == null) {
                             routed.addAppends(append);
                         } else {
-                            topic.routing
-                                    .split(condition, records(append), true)
-                                    .forEach(part -> routed.addAppends(part.request()));
+                            List<TopicRouting.Part> parts = topic.routing.split(condition, records(append), true);
+                            parts.forEach(part -> routed.addAppends(part.request()));
+                            afterwards.add(() -> topic.routing.sent(parts));
                         }
                     }
-                    List<Appended> appended = send.apply(routed.build());
-                    return firsts.stream().map(appended::get).toList();
+                    try {
+                        List<Appended> appended = send.apply(routed.build());
+                        return firsts.stream().map(appended::get).toList();
+                    } finally {
+                        afterwards.forEach(Runnable::run);
+                    }
                 }));
     }
 

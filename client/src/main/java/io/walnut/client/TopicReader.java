@@ -5,6 +5,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -13,12 +14,14 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads all partitions of a topic. The records of each partition keep their order. Obtained from {@link PartitionedLog#read} or {@link
- * PartitionedLog#tail}. For one thread, except that any thread may close it.
+ * Reads all partitions of a topic. The records of each partition keep their order, and those from before a growth of the topic come ahead of
+ * those from after it. Obtained from {@link PartitionedLog#read} or {@link PartitionedLog#tail}. For one thread, except that any thread may
+ * close it.
  */
 public final class TopicReader implements AutoCloseable {
     /** A tail has a thread and a call for each partition. */
@@ -29,8 +32,8 @@ public final class TopicReader implements AutoCloseable {
     private static final int BATCH_BYTES = 256 << 10;
 
     /**
-     * A message to the reader from a background thread. The thread of a partition sends records, a failure, or neither when the partition
-     * has ended. The watcher sends the new list of partitions.
+     * A message to the reader from a background thread. The thread of a partition sends records, a failure, or neither when it has
+     * ended. The watcher sends the new list of partitions.
      */
     private record Delivery(
             String log,
@@ -42,9 +45,34 @@ public final class TopicReader implements AutoCloseable {
         }
     }
 
+    /** The reading of one partition. A read interrupts it at each boundary. Used by one thread at a time. */
+    private static final class Progress {
+        final ReadOptions options;
+        long offset;
+        long delivered;
+        long gapsEnd;
+
+        Progress(ReadOptions options) {
+            this.options = options;
+            this.offset = options.from();
+        }
+
+        ReadOptions rest() {
+            return options.resumedAt(offset, delivered).onGap(gap -> {
+                if (gap.toOffset() > gapsEnd) { // an earlier reader may have looked ahead
+                    gapsEnd = gap.toOffset();
+                    options.onGap.accept(gap);
+                }
+            });
+        }
+    }
+
+    private final Walnut walnut;
     private final PartitionedLog topic;
     private final boolean tail;
-    private final BiFunction<String, Long, LogReader> open;
+    private final Function<String, ReadOptions> options;
+    private final ReadOrder order;
+    private final Map<String, Progress> opened = new HashMap<>();
     private final Map<String, Long> offsets;
     private final Deque<String> unopened;
     private final Map<LogReader, Thread> running = new ConcurrentHashMap<>();
@@ -56,12 +84,20 @@ public final class TopicReader implements AutoCloseable {
     private volatile boolean closed;
     private volatile boolean ended;
 
-    TopicReader(PartitionedLog topic, Map<String, Long> from, boolean tail, BiFunction<String, Long, LogReader> open) {
+    TopicReader(
+            Walnut walnut,
+            PartitionedLog topic,
+            Map<String, Long> from,
+            boolean tail,
+            Function<String, ReadOptions> options) {
+        this.walnut = walnut;
         this.topic = topic;
         this.tail = tail;
-        this.open = open;
+        this.options = options;
         this.offsets = new LinkedHashMap<>(from);
-        this.unopened = new ArrayDeque<>(from.keySet());
+        this.unopened = new ArrayDeque<>(tail ? from.keySet() : List.of());
+        this.order = new ReadOrder(tail);
+        order.add(from.keySet());
     }
 
     /** Returns the offset of the next record in each partition, for {@link PartitionedLog#commitCursor} or another reader. */
@@ -92,7 +128,7 @@ public final class TopicReader implements AutoCloseable {
 
     /** Returns whether no further record will come. */
     public boolean isAtEnd() {
-        return closed || (received.isEmpty() && unfinished == 0 && unopened.isEmpty());
+        return closed || (received.isEmpty() && unfinished == 0 && (tail ? unopened.isEmpty() : order.next() == null));
     }
 
     private void receive(Deadline end) {
@@ -105,9 +141,13 @@ public final class TopicReader implements AutoCloseable {
                 addNewPartitions(logs);
                 startWatcher(logs.size());
             }
-            // A read takes one partition after the other, so that only one of them has records in memory.
-            while (!unopened.isEmpty() && (tail || unfinished == 0)) {
+            while (!unopened.isEmpty()) {
                 start(unopened.remove());
+            }
+            if (!tail
+                    && unfinished
+                            == 0) { // one partition after the other, so that only one of them has records in memory
+                Optional.ofNullable(order.next()).ifPresent(this::start);
             }
             if (isAtEnd()) {
                 ended = true;
@@ -183,30 +223,35 @@ public final class TopicReader implements AutoCloseable {
                 unopened.add(log);
             }
         }
+        order.add(logs);
     }
 
     private void start(String log) {
-        LogReader reader = open.apply(log, offsets.getOrDefault(log, 0L));
-        Thread thread = ClientThreads.light("walnut-reader-" + log, () -> forward(log, reader));
+        Progress progress = opened.get(log);
+        if (progress == null) {
+            progress = new Progress(options.apply(log));
+            opened.put(log, progress);
+            offsets.put(log, progress.offset);
+        }
+        start(log, progress);
+    }
+
+    private void start(String log, Progress progress) {
+        order.advance(log, progress.offset);
+        LogReader reader = tail ? walnut.tail(log, progress.rest()) : walnut.read(log, progress.rest());
+        Thread thread = ClientThreads.light("walnut-reader-" + log, () -> forward(log, reader, progress));
         running.put(reader, thread);
         unfinished++;
         thread.start();
     }
 
-    private void forward(String log, LogReader reader) {
+    private void forward(String log, LogReader reader, Progress progress) {
         try (reader) {
             RuntimeException failed = null;
-            for (boolean more = true; more && !closed; ) {
-                List<StoredRecord> records = new ArrayList<>();
-                try {
-                    reader.takeArrived(records, BATCH_RECORDS, BATCH_BYTES);
-                } catch (RuntimeException e) {
-                    failed = e;
-                }
-                more = failed == null && !records.isEmpty();
-                if (!records.isEmpty()) {
-                    deliveries.put(new Delivery(log, records, null));
-                }
+            try {
+                forwardAll(log, reader, progress);
+            } catch (RuntimeException e) {
+                failed = e;
             }
             if (!closed) {
                 deliveries.put(new Delivery(log, List.of(), failed));
@@ -216,6 +261,51 @@ public final class TopicReader implements AutoCloseable {
         } finally {
             running.remove(reader);
         }
+    }
+
+    /** Returns at the end of the partition, or when a read must continue with another one. */
+    private void forwardAll(String log, LogReader reader, Progress progress) throws InterruptedException {
+        long known = order.lastBoundary();
+        while (!reader.isAtEnd() && !closed) {
+            List<StoredRecord> records = new ArrayList<>();
+            RuntimeException failed = null;
+            try {
+                reader.takeArrived(records, BATCH_RECORDS, BATCH_BYTES);
+            } catch (RuntimeException e) {
+                failed = e;
+            }
+            if (!deliver(log, records, reader.lastBoundary(), progress)) {
+                return;
+            }
+            if (failed != null) {
+                throw failed;
+            }
+            progress.offset = reader.nextOffset();
+            order.advance(log, progress.offset);
+        }
+        if (progress.delivered == progress.options.maxRecords()) {
+            order.advance(log, TopicBoundaries.FUTURE); // the caller does not want the rest
+        }
+        order.ended(log, known);
+    }
+
+    /** Returns false if a read has come to a boundary before the last of the records. */
+    private boolean deliver(String log, List<StoredRecord> records, long lastBoundary, Progress progress)
+            throws InterruptedException {
+        Supplier<TopicBoundaries> fetch = () -> TopicBoundaries.fetch(
+                walnut.cluster, log, "", progress.options.endpoint().orElse(null));
+        for (List<StoredRecord> rest = records; !rest.isEmpty(); ) {
+            order.learn(lastBoundary, fetch);
+            progress.offset = rest.get(0).offset();
+            List<StoredRecord> part = TopicBoundaries.below(order.limit(log, progress.offset, fetch), rest);
+            if (part.isEmpty()) {
+                return false;
+            }
+            deliveries.put(new Delivery(log, part, null));
+            progress.delivered += part.size();
+            rest = rest.subList(part.size(), rest.size());
+        }
+        return true;
     }
 
     /** Ends the calls and threads of this reader. Idempotent. */

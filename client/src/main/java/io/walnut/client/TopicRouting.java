@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -40,8 +41,9 @@ final class TopicRouting {
      *
      * @param copies how many of the records are copies of deletes
      * @param scope if not null, the copies come after the other records, and the keys and the writer epoch apply to the whole topic
+     * @param partitions the number by which the records were routed
      */
-    record Part(LogAppend append, int copies, @Nullable TopicPart scope) {
+    record Part(LogAppend append, int copies, @Nullable TopicPart scope, int partitions) {
         boolean hasOwnRecords() {
             return copies < append.records().size();
         }
@@ -64,6 +66,15 @@ final class TopicRouting {
 
     /** The last asynchronous append to each partition, until it has ended. */
     private final Map<String, PendingBatch> inFlight = new ConcurrentHashMap<>();
+
+    /** The number of partitions by which keys were last routed, or 0. Guarded by this. */
+    private int routedBy;
+
+    /** How often records have been routed by another number than those before them. Guarded by this. */
+    private long switches;
+
+    /** How many of these switches a boundary has followed. */
+    private final AtomicLong settled = new AtomicLong();
 
     TopicRouting(ClusterAccess cluster, String name, TopicCalls calls) {
         this.cluster = cluster;
@@ -147,6 +158,40 @@ final class TopicRouting {
      * @param scoped whether the caller sends {@link Part#request}
      */
     List<Part> split(AppendCondition condition, List<Record> records, boolean scoped) {
+        List<Part> parts = route(condition, records, scoped);
+        if (hasKey(records)) {
+            // The records that went by the old number may have been appended after the topic's own boundary.
+            long due = routeBy(parts.get(0).partitions);
+            if (due > settled.get()) {
+                awaitInFlight();
+                calls.addBoundary();
+                settled.accumulateAndGet(due, Math::max);
+            }
+        }
+        return parts;
+    }
+
+    private static boolean hasKey(List<Record> records) {
+        for (Record record : records) {
+            if (record.key().isPresent()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private synchronized long routeBy(int partitions) {
+        switches += routedBy == 0 || routedBy == partitions ? 0 : 1;
+        routedBy = partitions;
+        return switches;
+    }
+
+    /** Called when an append has ended or is {@linkplain #noteInFlight noted}. Another thread may have switched to a new number meanwhile. */
+    synchronized void sent(List<Part> parts) {
+        switches += parts.isEmpty() || routedBy == 0 || routedBy == parts.get(0).partitions ? 0 : 1;
+    }
+
+    private List<Part> route(AppendCondition condition, List<Record> records, boolean scoped) {
         Cached known = known();
         if (condition.endOffset() != AppendCondition.ANYWHERE
                 && known.logs.size() > 1
@@ -157,7 +202,11 @@ final class TopicRouting {
         }
         if (condition.hasKeys() && !records.isEmpty()) {
             TopicCalls.Routes routes = calls.route(condition, records, scoped);
-            return group(condition, records, routes.logs(), routes.scope());
+            int partitions = Math.max(1, routes.partitions());
+            if (partitions != known.logs.size()) {
+                forget();
+            }
+            return group(condition, records, routes.logs(), routes.scope(), partitions);
         }
         List<Record> deletes =
                 known.compacted ? records.stream().filter(Record::isDelete).toList() : List.of();
@@ -184,12 +233,17 @@ final class TopicRouting {
                 condition,
                 records,
                 routes,
-                scoped && !known.logs.contains(name) ? TopicPart.getDefaultInstance() : null);
+                scoped && !known.logs.contains(name) ? TopicPart.getDefaultInstance() : null,
+                known.logs.size());
     }
 
     /** @param routes for each record, the log that it belongs to, followed by the logs that get a copy */
     private List<Part> group(
-            AppendCondition condition, List<Record> records, List<List<String>> routes, @Nullable TopicPart scope) {
+            AppendCondition condition,
+            List<Record> records,
+            List<List<String>> routes,
+            @Nullable TopicPart scope,
+            int partitions) {
         Map<String, List<Record>> byLog = new LinkedHashMap<>();
         Map<String, List<Record>> copies = new HashMap<>();
         String conditional = routes.isEmpty() ? name : routes.get(0).get(0);
@@ -227,7 +281,8 @@ final class TopicRouting {
                     new LogAppend(
                             log.getKey(), log.getKey().equals(conditional) ? condition : withoutKey, log.getValue()),
                     copied.size(),
-                    scope));
+                    scope,
+                    partitions));
         }
         return parts;
     }

@@ -33,6 +33,9 @@ import org.slf4j.LoggerFactory;
  * move of the cursor, so each record has its results appended exactly once. The handler itself can see a record again after a
  * failure. When a worker dies, the others take over its logs once its leases have expired. Thread-safe.
  *
+ * <p>If a topic has grown, a partition waits until the group has processed the records from before the growth in its other partitions, so
+ * that the records of a key stay in order.
+ *
  * <p>Workers extend their leases and rebalance in rounds, three times per lease. A call of the handler gets fewer records than the
  * maximum if they reach 1 MiB. If their results are too large for one append, the handler is called again with each half of them.
  */
@@ -138,7 +141,8 @@ public final class Worker implements AutoCloseable {
          * Sets a listener for failures, which gets the name of the log as well. By default they are logged. The worker tries again
          * after each failure, except after {@link WalnutException.OffsetTrimmed}, where it continues at the start of the log, and
          * after an {@linkplain WalnutException.ChecksumMismatch#isLossAccepted accepted loss}, where it continues behind the lost records. An
-         * {@link Error} is passed as the cause of an {@link ExecutionException}.
+         * {@link Error} is passed as the cause of an {@link ExecutionException}. A partition that waits after a growth reports {@link
+         * WalnutException.Unavailable} whenever the partition that it waits for has made no progress for as long as a lease lasts.
          */
         public Builder onFailure(BiConsumer<String, Exception> listener) {
             onFailure = Objects.requireNonNull(listener, "listener");
@@ -204,6 +208,7 @@ public final class Worker implements AutoCloseable {
     private final BiConsumer<String, Exception> onFailure;
     private final BatchProcessor.Options options;
     private final WorkerRoster roster;
+    private final GroupProgress progress;
     private final Map<String, LeasedLog> leased = new ConcurrentHashMap<>();
     private final CountDownLatch closing = new CountDownLatch(1);
 
@@ -219,6 +224,7 @@ public final class Worker implements AutoCloseable {
         this.options =
                 new BatchProcessor.Options(handler, settings.listener, settings.maxRecords, settings.deadLetters);
         this.roster = new WorkerRoster(walnut, group, lease);
+        this.progress = new GroupProgress(walnut.cluster, group, settings.names, lease);
     }
 
     /** Returns the name under which this worker owns leases: the id of its process and a random part. */
@@ -286,7 +292,7 @@ public final class Worker implements AutoCloseable {
     private boolean take(String log) {
         try {
             CursorLease taken = walnut.leaseCursor(log, group, name(), lease);
-            LeasedLog work = new LeasedLog(walnut, taken, options, failure -> report(log, failure));
+            LeasedLog work = new LeasedLog(walnut, taken, options, progress, failure -> report(log, failure));
             work.start(); // first, because the lease must not be extended if no thread can be started
             leased.put(log, work);
             return true;

@@ -1,0 +1,116 @@
+package io.walnut.client;
+
+import io.walnut.protocol.v1.FindBoundariesResponse;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Holds the partitions of a {@link Worker} at a boundary of their topic, until the group's cursors have reached it in the other partitions.
+ * The cursors are the only link between the members of a group. Thread-safe.
+ */
+final class GroupProgress {
+    private static final long FIRST_PAUSE_MS = 5;
+    private static final long LONGEST_PAUSE_MS = 500;
+
+    private record Fetched(long beganNanos, TopicBoundaries boundaries) {}
+
+    private final ClusterAccess cluster;
+    private final String group;
+    private final Set<String> names;
+    private final Duration patience;
+    private final ReentrantLock lock = new ReentrantLock();
+
+    /** By topic. The partitions share it, so that the number of calls does not grow with theirs. Guarded by the lock. */
+    private final Map<String, Fetched> latest = new HashMap<>();
+
+    /**
+     * @param names the logs and topics that the group reads. It waits for no others
+     * @param patience after this time, a wait behind a cursor that does not move is reported
+     */
+    GroupProgress(ClusterAccess cluster, String group, Set<String> names, Duration patience) {
+        this.cluster = cluster;
+        this.group = group;
+        this.names = names;
+        this.patience = patience;
+    }
+
+    /**
+     * Waits until the record at the cursor of a partition may be processed.
+     *
+     * @return the offset up to which the records may be processed, or {@code offset} if the work was stopped
+     */
+    long awaitTurn(String log, long offset, CountDownLatch stopped, Consumer<Throwable> onFailure)
+            throws InterruptedException {
+        FindBoundariesResponse.Partition reported = null;
+        Deadline report = Deadline.in(patience, ClientClock.SYSTEM);
+        long sinceNanos = System.nanoTime();
+        for (long pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+            TopicBoundaries boundaries = fetchedSince(sinceNanos, log);
+            FindBoundariesResponse.Partition behind = furthestBehind(boundaries, log, offset);
+            if (behind == null) {
+                return boundaries.offsetAfter(log, offset);
+            }
+            if (!behind.equals(reported)) {
+                reported = behind;
+                report = Deadline.in(patience, ClientClock.SYSTEM);
+            } else if (report.passed()) {
+                onFailure.accept(stalled(log, behind));
+                report = Deadline.in(patience, ClientClock.SYSTEM);
+            }
+            sinceNanos = System.nanoTime();
+            if (stopped.await(pauseMs, TimeUnit.MILLISECONDS)) {
+                return offset;
+            }
+        }
+    }
+
+    private TopicBoundaries fetchedSince(long nanos, String log) {
+        lock.lock();
+        try {
+            Fetched known = latest.get(topicOf(log));
+            if (known == null || known.beganNanos - nanos <= 0) {
+                known = new Fetched(System.nanoTime(), TopicBoundaries.fetch(cluster, log, group, null));
+                latest.put(topicOf(log), known);
+            }
+            return known.boundaries;
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Returns the partition with the oldest record that must be processed first, if there is one. */
+    private FindBoundariesResponse.@Nullable Partition furthestBehind(
+            TopicBoundaries boundaries, String log, long offset) {
+        FindBoundariesResponse.Partition behind = null;
+        long first = boundaries.numberAfter(log, offset);
+        boolean readsAll = names.contains(topicOf(log));
+        for (FindBoundariesResponse.Partition other : boundaries.partitions().values()) {
+            if (other.getNumbers(0) < first
+                    && !other.getLog().equals(log)
+                    && (readsAll || names.contains(other.getLog()))) {
+                behind = other;
+                first = other.getNumbers(0);
+            }
+        }
+        return behind;
+    }
+
+    private static String topicOf(String log) {
+        return log.substring(0, Math.max(0, log.lastIndexOf('/')));
+    }
+
+    private WalnutException stalled(String log, FindBoundariesResponse.Partition behind) {
+        return ClientErrors.unavailable(
+                "log '" + log + "' waits for older records of its keys: group '" + group + "' must reach offset "
+                        + behind.getEndOffsets(0) + " in '" + behind.getLog() + "', but stays at " + behind.getOffset()
+                        + ". Find out what holds it up there, with 'walnut group describe " + group + "'",
+                null);
+    }
+}
