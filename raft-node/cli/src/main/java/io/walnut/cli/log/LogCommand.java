@@ -272,7 +272,7 @@ public final class LogCommand implements Runnable {
             name = "grow",
             mixinStandardHelpOptions = true,
             description =
-                    "Add partitions to a topic. Most keys then have another partition, so their new records can be read before their old ones.")
+                    "Add partitions to a topic. Most keys then have another partition. They stay in order for consumers, except for Kafka's.")
     static final class Grow extends ClientCommand {
         @Parameters(index = "0", paramLabel = "TOPIC", description = "Name of the topic.")
         String name;
@@ -289,6 +289,7 @@ public final class LogCommand implements Runnable {
             UsageErrors.require(client.spec, "COUNT", count, 1);
             PartitionedLog topic = walnut.partitioned(name);
             topic.grow(count);
+            GrowthWarnings.print(walnut, name, terminal);
             client.output.print(terminal, topicRow(topic));
         }
     }

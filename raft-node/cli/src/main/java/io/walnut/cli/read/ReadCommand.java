@@ -13,6 +13,8 @@ import io.walnut.cli.output.Terminal;
 import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
 import io.walnut.client.StoredRecord;
+import io.walnut.client.TopicReader;
+import io.walnut.client.TopicRecord;
 import io.walnut.client.Walnut;
 import java.io.IOException;
 import java.time.Instant;
@@ -38,7 +40,8 @@ public final class ReadCommand implements Callable<Integer>, PrintingCommand {
 
     @Parameters(
             paramLabel = "LOG",
-            description = "Name of the log, or of a topic, whose partitions are printed one after the other.")
+            description =
+                    "Name of the log, or of a topic, whose partitions are printed one after the other, up to each growth.")
     String log;
 
     @Option(
@@ -87,25 +90,41 @@ public final class ReadCommand implements Callable<Integer>, PrintingCommand {
                 Partitions.requireAtMostOne(partitions, "--from", "use --time");
             }
             RecordPrinter printer = new RecordPrinter(terminal, client.output, false);
-            long left = max.orElse(Long.MAX_VALUE);
-            for (String name : partitions.isEmpty() ? List.of(log) : partitions) {
-                ReadOptions range = ReadOptions.from(from.or(() -> time.map(at -> walnut.offsetAt(name, at)))
-                                .orElseGet(() -> node.describe(walnut, name).startOffset()))
-                        .max(left);
-                try (LogReader reader = walnut.read(name, filter.applyTo(node.applyTo(range), terminal))) {
-                    for (StoredRecord record : reader) {
-                        printer.print(record, partitions.isEmpty() ? null : name);
-                        left--;
-                    }
-                } finally {
-                    terminal.flush();
+            try {
+                if (partitions.isEmpty()) {
+                    printLog(walnut, printer);
+                } else {
+                    printTopic(walnut, partitions, printer);
                 }
-                if (left == 0) {
-                    break;
-                }
+            } finally {
+                terminal.flush();
             }
             printer.end();
         }
         return ExitCode.OK;
+    }
+
+    private void printLog(Walnut walnut, RecordPrinter printer) throws IOException {
+        try (LogReader reader = walnut.read(log, options(walnut, log))) {
+            for (StoredRecord record : reader) {
+                printer.print(record, null);
+            }
+        }
+    }
+
+    private void printTopic(Walnut walnut, List<String> partitions, RecordPrinter printer) throws IOException {
+        try (TopicReader reader = walnut.partitioned(log).readEach(partitions, name -> options(walnut, name))) {
+            TopicRecord next;
+            for (long left = max.orElse(Long.MAX_VALUE); left > 0 && (next = reader.next()) != null; left--) {
+                printer.print(next.record(), next.log());
+            }
+        }
+    }
+
+    private ReadOptions options(Walnut walnut, String name) {
+        ReadOptions range = ReadOptions.from(from.or(() -> time.map(at -> walnut.offsetAt(name, at)))
+                        .orElseGet(() -> node.describe(walnut, name).startOffset()))
+                .max(max.orElse(Long.MAX_VALUE));
+        return filter.applyTo(node.applyTo(range), terminal);
     }
 }

@@ -21,6 +21,7 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -86,12 +87,10 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
             }
             RecordPrinter printer = new RecordPrinter(terminal, client.output, follow);
             try {
-                if (follow && !partitions.isEmpty()) {
-                    followTopic(walnut, partitions, printer);
+                if (partitions.isEmpty()) {
+                    printLog(walnut, printer);
                 } else {
-                    for (String log : partitions.isEmpty() ? List.of(name) : partitions) {
-                        print(walnut, log, printer);
-                    }
+                    printTopic(walnut, partitions, printer);
                 }
                 printer.end();
             } finally {
@@ -101,27 +100,35 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
         return ExitCode.OK;
     }
 
-    private void print(Walnut walnut, String log, RecordPrinter printer) throws IOException {
-        Optional<ReadOptions> options = options(walnut, log);
+    private void printLog(Walnut walnut, RecordPrinter printer) throws IOException {
+        Optional<ReadOptions> options = options(walnut, name);
         if (options.isPresent()) {
-            try (LogReader reader = follow ? walnut.tail(log, options.get()) : walnut.read(log, options.get())) {
+            try (LogReader reader = follow ? walnut.tail(name, options.get()) : walnut.read(name, options.get())) {
                 for (StoredRecord record; (record = next(reader::poll)) != null; ) {
-                    printer.print(record, log.equals(name) ? null : log);
+                    printer.print(record, null);
                 }
             }
         }
     }
 
-    private void followTopic(Walnut walnut, List<String> partitions, RecordPrinter printer) throws IOException {
-        Map<String, Long> offsets = new LinkedHashMap<>();
-        partitions.forEach(
-                log -> offsets.put(log, options(walnut, log).orElseThrow().from()));
-        try (TopicReader reader =
-                walnut.partitioned(name).tail(offsets, each -> filter.applyTo(node.applyTo(each), terminal))) {
+    private void printTopic(Walnut walnut, List<String> partitions, RecordPrinter printer) throws IOException {
+        try (TopicReader reader = open(walnut, partitions)) {
             for (TopicRecord record; (record = next(reader::poll)) != null; ) {
                 printer.print(record.record(), record.log());
             }
         }
+    }
+
+    private TopicReader open(Walnut walnut, List<String> partitions) {
+        Map<String, ReadOptions> options = new LinkedHashMap<>();
+        partitions.forEach(log -> options(walnut, log).ifPresent(found -> options.put(log, found)));
+        if (!follow) {
+            return walnut.partitioned(name)
+                    .readEach(List.copyOf(options.keySet()), log -> Objects.requireNonNull(options.get(log)));
+        }
+        Map<String, Long> offsets = new LinkedHashMap<>();
+        options.forEach((log, found) -> offsets.put(log, found.from()));
+        return walnut.partitioned(name).tail(offsets, each -> filter.applyTo(node.applyTo(each), terminal));
     }
 
     private interface Source<T> {

@@ -1,0 +1,347 @@
+package io.walnut.cli.interfaces;
+
+import static io.walnut.testing.Await.await;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.walnut.client.AppendCondition;
+import io.walnut.client.LogSettings;
+import io.walnut.client.OffsetSelector;
+import io.walnut.client.PartitionedLog;
+import io.walnut.client.ReadOptions;
+import io.walnut.client.Record;
+import io.walnut.client.StoredRecord;
+import io.walnut.client.TopicReader;
+import io.walnut.client.TopicRecord;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.client.Worker;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.StringSerializer;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Consumers get the records of a key in order although its topic changes size. Each value is the number of the round that wrote it. */
+@Tag("full")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class GrowthOrderTest {
+    private static final int KEYS = 24;
+    private static final Duration LONG = Duration.ofSeconds(60);
+    private static final Duration LEASE = Duration.ofSeconds(1);
+
+    private AllPorts ports;
+    private Walnut walnut;
+
+    @BeforeAll
+    void start(@TempDir Path directory) throws Exception {
+        ports = new AllPorts(directory, 1);
+        walnut = ports.java;
+    }
+
+    @AfterAll
+    void stop() {
+        ports.close();
+    }
+
+    private PartitionedLog create(String name, int partitions) {
+        PartitionedLog topic = walnut.partitioned(name);
+        topic.create(partitions, LogSettings.KEEP_ALL);
+        return topic;
+    }
+
+    private static void write(PartitionedLog topic, int round) {
+        topic.appendAll(
+                new AppendCondition(-1, 0),
+                IntStream.range(0, KEYS)
+                        .mapToObj(key -> Record.of(("k" + key).getBytes(UTF_8), ("" + round).getBytes(UTF_8)))
+                        .toList());
+    }
+
+    /** Writes the rounds 0 to 2, with 3, 4 and 7 partitions. Each round has a new producer, so only the growth can order them. */
+    private PartitionedLog grownTwice(String name) {
+        PartitionedLog topic = create(name, 3);
+        write(walnut.partitioned(name), 0);
+        topic.grow(4);
+        write(walnut.partitioned(name), 1);
+        topic.grow(7);
+        write(walnut.partitioned(name), 2);
+        return topic;
+    }
+
+    private static int round(StoredRecord record) {
+        return Integer.parseInt(new String(record.value(), UTF_8));
+    }
+
+    private static List<Integer> take(TopicReader reader, int count) {
+        return IntStream.range(0, count)
+                .mapToObj(_ -> round(Objects.requireNonNull(reader.poll(LONG)).record()))
+                .toList();
+    }
+
+    private static List<Integer> readAll(TopicReader reader) {
+        try (reader) {
+            List<Integer> rounds = new ArrayList<>();
+            for (TopicRecord next; (next = reader.next()) != null; ) {
+                rounds.add(round(next.record()));
+            }
+            return rounds;
+        }
+    }
+
+    private static List<Integer> readAll(PartitionedLog topic) {
+        return readAll(topic.read(topic.offsets(OffsetSelector.START)));
+    }
+
+    private static void assertRounds(List<Integer> rounds, int count) {
+        assertThat(rounds).hasSize(count * KEYS).isSorted();
+    }
+
+    @Test
+    void javaReadsAndTailsInOrder() {
+        PartitionedLog topic = grownTwice("java");
+        Map<String, Long> start = topic.offsets(OffsetSelector.START);
+        assertRounds(readAll(topic), 3);
+        assertThat(readAll(topic.read(start, each -> each.max(10))))
+                .hasSize(topic.offsets(OffsetSelector.END).values().stream()
+                        .mapToInt(end -> (int) Math.min(10, end))
+                        .sum())
+                .isSorted();
+
+        try (TopicReader tail = topic.tail(start)) {
+            assertRounds(take(tail, 3 * KEYS), 3);
+            for (int round = 3; round < 6; round++) {
+                topic.grow(round + 5);
+                write(topic, round);
+            }
+            assertRounds(take(tail, 3 * KEYS), 3);
+        }
+    }
+
+    @Test
+    void aReadThatAGrowthOvertakesReturnsToThePartitionsThatItHasRead() {
+        PartitionedLog topic = create("overtaken", 3);
+        write(topic, 0);
+        List<Integer> rounds = readAll(topic.readEach(topic.logs(), log -> {
+            if (log.equals("overtaken/1")) {
+                write(topic, 0);
+                topic.grow(4);
+                write(topic, 1);
+            }
+            return ReadOptions.from(0);
+        }));
+        assertThat(rounds)
+                .isSorted()
+                .contains(1)
+                .filteredOn(round -> round == 0)
+                .hasSize(2 * KEYS);
+    }
+
+    @Test
+    void recordsThatAReaderSkipsHoldNothingBack() {
+        PartitionedLog topic = grownTwice("skipped");
+        Map<String, Long> start = topic.offsets(OffsetSelector.START);
+        try (TopicReader tail = topic.tail(start, each -> each.key("k1".getBytes(UTF_8)))) {
+            assertThat(take(tail, 3)).containsExactly(0, 1, 2);
+        }
+        assertThat(readAll(topic.read(Map.of("skipped/5", 0L)))).containsOnly(2);
+
+        topic.trim(OffsetSelector.time(Instant.now().plusSeconds(3600)));
+        write(topic, 3);
+        try (TopicReader tail = topic.tail(start, ReadOptions::skipTrimmed)) {
+            assertThat(take(tail, KEYS)).containsOnly(3);
+        }
+    }
+
+    @Test
+    void commandsPrintInOrder() {
+        grownTwice("cli");
+        for (String command : List.of("read cli", "tail -n 100 cli")) {
+            assertRounds(ports.cli("", command).lines().map(Integer::valueOf).toList(), 3);
+        }
+        assertThat(ports.cli("", "read cli --max " + KEYS).lines())
+                .hasSize(KEYS)
+                .containsOnly("0");
+    }
+
+    @Test
+    void pagesOverHttpAndInTheConsoleAreInOrder() throws Exception {
+        grownTwice("http");
+        List<Integer> rounds = new ArrayList<>();
+        JsonNode page = ports.rest("records/http?limit=5");
+        while (!page.get("records").isEmpty()) {
+            page.get("records").forEach(record -> rounds.add(record.get("value").asInt()));
+            page = ports.rest(
+                    "records/http?limit=5&position=" + page.get("position").asText());
+        }
+        assertRounds(rounds, 3);
+        assertThat(ports.console("search?log=http&text=k&limit=100").findValuesAsText("value"))
+                .hasSize(3 * KEYS)
+                .isSorted();
+    }
+
+    @Test
+    void theOrderSurvivesDeletionsAndUndeletes() {
+        PartitionedLog topic = create("back", 4);
+        write(topic, 0);
+        ports.cli("", "log rm back/3 --force");
+        write(walnut.partitioned("back"), 1);
+        ports.cli("", "log undelete back/3");
+        write(walnut.partitioned("back"), 2);
+        ports.cli("", "log rm back");
+        ports.cli("", "log undelete back --as renamed");
+        assertRounds(readAll(walnut.partitioned("renamed")), 3);
+    }
+
+    @Test
+    void aProducerThatNoticesAGrowthLateKeepsItsOwnOrder() {
+        PartitionedLog producer = create("late", 3);
+        write(producer, 0);
+        walnut.partitioned("late").grow(4);
+        write(producer, 1);
+        producer.cursor("any"); // makes it ask for the partitions, as it would after 30 s
+        write(producer, 2);
+        assertRounds(readAll(producer), 3);
+    }
+
+    @Test
+    void anAppendOverHttpThatAGrowthOvertakesStaysAheadOfTheNextOne() throws Exception {
+        PartitionedLog topic = create("busy", 1);
+        var growing = CompletableFuture.runAsync(() -> IntStream.range(2, 40).forEach(topic::grow));
+        int count = 0;
+        do {
+            ports.rest("POST", "records/busy?key=k", "" + count++);
+        } while (!growing.isDone());
+        growing.get();
+        assertThat(readAll(topic)).hasSize(count).isSorted();
+    }
+
+    @Test
+    void anOpenTransactionHoldsBackWhatFollowsTheGrowth() throws Exception {
+        PartitionedLog topic = create("open", 2);
+        Map<String, Object> settings =
+                Map.of("bootstrap.servers", ports.members.addresses("kafka"), "transactional.id", "open");
+        try (var kafka = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            kafka.initTransactions();
+            kafka.beginTransaction();
+            kafka.send(new ProducerRecord<>("open", 0, "k", "0")).get();
+            topic.grow(3);
+            walnut.append("open/2", Record.of("k".getBytes(UTF_8), "1".getBytes(UTF_8)));
+            assertThat(readAll(topic)).isEmpty();
+            JsonNode page = ports.rest("records/open");
+            assertThat(page.get("records")).isEmpty();
+            assertThat(page.get("at_end").asBoolean()).isTrue();
+
+            List<Integer> rounds = new CopyOnWriteArrayList<>();
+            try (Worker _ = walnut.worker("after-abort", "open").start(addTo(rounds))) {
+                kafka.abortTransaction();
+                await("the record after the growth", () -> rounds.equals(List.of(1)));
+            }
+            assertThat(readAll(topic)).containsExactly(1);
+        }
+    }
+
+    private static Worker.Handler addTo(List<Integer> rounds) {
+        return (_, records) -> {
+            records.forEach(record -> rounds.add(round(record)));
+            return List.of();
+        };
+    }
+
+    @Test
+    void workersWaitForEachOtherAndSayWhichPartitionHoldsThemUp() throws Exception {
+        PartitionedLog topic = create("work", 3);
+        // A record is handled again if a lease expires, so only the first time counts.
+        Set<String> seen = new HashSet<>();
+        List<Integer> rounds = new CopyOnWriteArrayList<>();
+        var released = new CountDownLatch(1);
+        var report = new CompletableFuture<Exception>();
+        Worker.Builder builder = walnut.worker("slow", "work").lease(LEASE).onFailure((_, failure) -> {
+            if (String.valueOf(failure.getMessage()).contains("in 'work/0', but stays at 0")) {
+                report.complete(failure);
+            }
+        });
+        Worker.Handler handler = (log, records) -> {
+            if (log.equals("work/0")) {
+                released.await();
+            }
+            synchronized (seen) {
+                records.stream()
+                        .filter(record -> seen.add(log + "@" + record.offset()))
+                        .forEach(record -> rounds.add(round(record)));
+            }
+            return List.of();
+        };
+        try (Worker first = builder.start(handler);
+                Worker second = builder.start(handler)) {
+            await(
+                    "both have partitions",
+                    () -> !first.logs().isEmpty() && !second.logs().isEmpty());
+            write(topic, 0);
+            topic.grow(4);
+            write(topic, 1);
+            topic.grow(7);
+            write(topic, 2);
+            assertThat(report.get(60, TimeUnit.SECONDS)).isInstanceOf(WalnutException.Unavailable.class);
+            assertThat(rounds).containsOnly(0);
+
+            released.countDown();
+            await("all records", () -> rounds.size() == 3 * KEYS);
+            assertRounds(rounds, 3);
+        } finally {
+            released.countDown();
+        }
+    }
+
+    @Test
+    void aWorkerDoesNotWaitForPartitionsThatItsGroupDoesNotRead() throws Exception {
+        grownTwice("some");
+        List<String> logs = List.of("some/1", "some/5");
+        long count =
+                logs.stream().mapToLong(log -> walnut.describe(log).endOffset()).sum();
+        List<Integer> rounds = new CopyOnWriteArrayList<>();
+        try (Worker _ = walnut.worker("picky", logs).start(addTo(rounds))) {
+            await("the records of both", () -> rounds.size() == count);
+        }
+        assertThat(rounds).isSorted();
+    }
+
+    @Test
+    void growingWarnsOfKafkaGroupsThatLag() throws Exception {
+        write(create("kafka", 1), 0);
+        for (var group : Map.of("behind", 4, "done", KEYS).entrySet()) {
+            ports.kafka
+                    .alterConsumerGroupOffsets(
+                            group.getKey(),
+                            Map.of(new TopicPartition("kafka", 0), new OffsetAndMetadata(group.getValue())))
+                    .all()
+                    .get();
+        }
+        AllPorts.Run run = ports.run("", "log grow kafka 2");
+        assertThat(run.code()).isZero();
+        assertThat(run.err().lines()).singleElement().asString().contains("'kafka/behind' has a lag of 20 in 'kafka'");
+        create("other", 1);
+        assertThat(ports.run("", "log grow other 2").err()).isEmpty();
+    }
+}
