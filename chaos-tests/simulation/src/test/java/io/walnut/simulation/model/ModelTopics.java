@@ -11,6 +11,7 @@ import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -30,6 +31,11 @@ public final class ModelTopics {
 
     /** By the id of partition 0. */
     private final Map<ModelLog, Topic> topics = new LinkedHashMap<>();
+
+    private final List<Growth> growths = new ArrayList<>();
+
+    /** An entry that has added partitions to a topic, and all its partitions after that. */
+    private record Growth(long index, List<ModelLog> partitions) {}
 
     private static final class Topic {
         boolean declared;
@@ -188,6 +194,7 @@ public final class ModelTopics {
             if (topic.declared) {
                 log.settings.putAll(withOwn(inherited(all.subList(0, number)), log.settings));
                 log.writerEpoch = lowestEpoch(all.subList(0, number));
+                noteGrowth(all);
             }
             for (ModelLog joined : all.subList(number, all.size())) {
                 raise(joined, topic.epoch);
@@ -206,6 +213,9 @@ public final class ModelTopics {
     void undeleted(ModelLog log) {
         List<ModelLog> all = partitionsWith(log);
         int number = all.indexOf(log);
+        if (number > 0 && isDeclared(log)) {
+            noteGrowth(all);
+        }
         if (number == 0 && all.size() > 1) {
             Topic old = topics.remove(log);
             if (old != null
@@ -227,7 +237,23 @@ public final class ModelTopics {
         if (areStored()) {
             added.writerEpoch = lowestEpoch(before);
             addCursors(entry(before.getFirst()), added);
+            noteGrowth(partitionsWith(added));
         }
+    }
+
+    private void noteGrowth(List<ModelLog> partitions) {
+        if (model.version() >= StateVersion.BOUNDARIES) {
+            growths.add(new Growth(model.index(), partitions));
+        }
+    }
+
+    /** Returns whether the topic of two records has grown between their appends, so that a consumer must get them in this order. */
+    public boolean grewBetween(ModelRecord older, ModelRecord newer) {
+        return growths.stream()
+                .anyMatch(growth -> older.appendedIndex < growth.index
+                        && growth.index < newer.appendedIndex
+                        && growth.partitions.contains(older.log)
+                        && growth.partitions.contains(newer.log));
     }
 
     private static long lowestEpoch(List<ModelLog> partitions) {

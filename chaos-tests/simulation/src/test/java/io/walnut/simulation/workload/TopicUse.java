@@ -28,6 +28,7 @@ import io.walnut.wal.logs.command.LogSeries;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -177,7 +178,9 @@ public final class TopicUse implements Activity {
                     readableEnd > pages.nextOffset && !scan.isAtEnd(),
                     "a reader of a topic waits only at its end",
                     () -> "at " + scan.current());
+            pages.limitsBytes = scan.isTopic(); // its turn also ends at a growth
             scan.read(3, Long.MAX_VALUE, pages);
+            checkOrder(scan, topic.logsAt(node.member().appliedIndex()), pages);
             scan.advance(pages.nextOffset);
         }
         if (node.hasCrashed()) {
@@ -196,9 +199,41 @@ public final class TopicUse implements Activity {
                                 : scene.scheduler.nanoTime() >= endNanos),
                 "a reader of a topic waits only at its end",
                 () -> "it stops at " + offsets);
+        // partitions.md: an open transaction from before a growth "holds back the records after the growth in all
+        // partitions".
+        // The partition with the oldest unread record is therefore checked. Bug: reader-waits-at-every-growth.
+        List<Long> unread = IntStream.range(0, offsets.size())
+                .mapToObj(number -> partitions.get(number).records.get(offsets.get(number)))
+                .map(next -> next == null ? ModelRecord.NEVER : next.appendedIndex)
+                .toList();
         for (int number = 0; number < offsets.size(); number++) {
-            new ReadCheck(model, Math.max(applied, expected.entitled()))
-                    .end(partitions.get(number), offsets.get(number));
+            long next = unread.get(number);
+            if (model.version() < StateVersion.BOUNDARIES
+                    || next == ModelRecord.NEVER
+                    || next == Collections.min(unread)) {
+                new ReadCheck(model, Math.max(applied, expected.entitled()))
+                        .end(partitions.get(number), offsets.get(number));
+            }
+        }
+    }
+
+    /** Checks that the records of a page have not overtaken one from before a growth. */
+    private void checkOrder(TopicScan scan, List<ModelLog> partitions, Scan pages) {
+        if (pages.records.isEmpty()) {
+            return;
+        }
+        ModelRecord newest = model.log(pages.log.id()).records.get(pages.records.lastKey());
+        List<Long> offsets = scan.position().offsets();
+        for (int number = 0; number < partitions.size(); number++) {
+            ModelLog other = partitions.get(number);
+            for (ModelRecord older : other.records
+                    .tailMap(number < offsets.size() ? offsets.get(number) : 0, true)
+                    .values()) {
+                check(
+                        other.equals(newest.log) || !older.isLive() || !model.topics.grewBetween(older, newest),
+                        "a reader gets the records from before a growth first",
+                        () -> newest + " comes before " + older);
+            }
         }
     }
 
