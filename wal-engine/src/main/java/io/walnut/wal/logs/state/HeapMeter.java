@@ -3,6 +3,7 @@ package io.walnut.wal.logs.state;
 import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.HeapUsage.Amount;
+import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.check.Violations;
 import java.util.HashSet;
@@ -30,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 public final class HeapMeter {
     private static final int LOG_BYTES = 120;
     private static final int FIRST_BATCH_BYTES = 40;
-    private static final int EXTRAS_BYTES = 296;
+    private static final int EXTRAS_BYTES = 304;
     private static final int EXTENT_BYTES = 152;
     private static final int HOLD_BYTES = 64;
     private static final int BATCH_BYTES = 8;
@@ -38,6 +39,8 @@ public final class HeapMeter {
     private static final int DELETION_BYTES = 96;
     private static final int TOPIC_ITEM_BYTES = 32;
     private static final int BOUNDARY_BYTES = 36;
+    private static final int KEY_METADATA_BYTES = 80;
+    private static final int SWITCH_BYTES = 20;
 
     private final LogsById byId;
     private Set<Long> changing = new HashSet<>();
@@ -95,6 +98,13 @@ public final class HeapMeter {
                 : BOUNDARY_BYTES * (1L + boundaries.ends().size());
     }
 
+    private static long keyMetadataBytes(KeyMetadata keys) {
+        return keys.equals(KeyMetadata.NONE)
+                ? 0
+                : KEY_METADATA_BYTES
+                        + (long) SWITCH_BYTES * keys.compactionSwitches().size();
+    }
+
     private static long recoveryBytes(LogState log) {
         return log.importedState().length
                 + (long) TOPIC_ITEM_BYTES * log.keyScopes().size()
@@ -134,6 +144,7 @@ public final class HeapMeter {
                                             + stringBytes(log.originalName())
                                             + topicBytes(log.topic())
                                             + boundaryBytes(log.boundaries())
+                                            + keyMetadataBytes(log.keyMetadata())
                                             + recoveryBytes(log)
                                     : 0));
             producerCount += (long) sign * log.producerCount();
