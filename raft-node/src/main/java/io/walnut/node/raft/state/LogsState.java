@@ -5,6 +5,7 @@ import io.walnut.wal.io.FileChannelStorage;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.NameChange;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.UnsupportedCommandException;
 import io.walnut.wal.logs.command.Command;
@@ -177,6 +178,11 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
             @Override
             public void removed(long lsn, int bytes) {
                 listeners.forEach(listener -> listener.removed(lsn, bytes));
+            }
+
+            @Override
+            public void nameChanged(NameChange change) {
+                listeners.forEach(listener -> listener.nameChanged(change));
             }
         });
         return state;

@@ -9,6 +9,7 @@ import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.NameChange;
 import io.walnut.wal.logs.NewerCommandException;
 import io.walnut.wal.logs.NewerImageException;
 import io.walnut.wal.logs.Result;
@@ -150,6 +151,9 @@ public final class LogStateMachine {
          */
         default void removed(long lsn, int bytes) {}
 
+        /** Called by the applying thread, also for entries that it applies again after a restart. */
+        default void nameChanged(NameChange change) {}
+
         /** Called by the owner of the state after it has replaced it with one that was loaded from an image. */
         default void replaced() {}
     }
@@ -160,6 +164,11 @@ public final class LogStateMachine {
 
     public void removeListener(Listener listener) {
         listeners.remove(listener);
+    }
+
+    void announce(NameChange.Kind kind, String name, int partitions) {
+        var change = new NameChange(begunLsn, kind, name, partitions);
+        listeners.forEach(listener -> listener.nameChanged(change));
     }
 
     /**
@@ -597,6 +606,7 @@ public final class LogStateMachine {
     Result deleteAlone(LogState log) {
         return topicCommands.refuseDeletion(log).orElseGet(() -> {
             topicCommands.leave(log);
+            announce(NameChange.Kind.DELETED_FOR_GOOD, log.name(), 0);
             return delete(log);
         });
     }

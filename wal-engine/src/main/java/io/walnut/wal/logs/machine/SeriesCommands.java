@@ -2,6 +2,7 @@ package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.NameChange;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.TopicState;
@@ -149,6 +150,7 @@ final class SeriesCommands {
             }
             Result deleted = LogStateMachine.done(first);
             logs.forEach(log -> state.delete(forChange(log)));
+            state.announce(NameChange.Kind.DELETED_FOR_GOOD, series.name(), series.count());
             return deleted;
         });
     }
