@@ -53,6 +53,7 @@ public final class StateFields {
             "NeededLsns.*",
             "BatchCommands.batchesInHeap",
             "AccessTable.version",
+            "DeletedLogs.byName",
             "DeletedLogs.logs",
             "DeletedLogs.recoverable");
 
