@@ -398,6 +398,97 @@ class RestoreLogTest {
         assertThat(LogContractTest.values(walnut.read("brief", 0))).containsExactly("only");
     }
 
+    private long createWith(String log, String value) {
+        long id = walnut.createLog(log).id();
+        walnut.append(log, record(value));
+        return id;
+    }
+
+    private DeletedLog deleted(String log, long id) {
+        return walnut.listDeleted(log).stream()
+                .filter(each -> each.id() == id)
+                .findAny()
+                .orElseThrow();
+    }
+
+    @Test
+    void theLogThatWasDeletedLastIsRestoredWhateverItsId() throws Exception {
+        long old = createWith("twice", "old");
+        walnut.delete("twice");
+        long young = createWith("twice", "young");
+        walnut.delete("twice");
+        walnut.undelete(deleted("twice", old), "twice");
+        backUp();
+        restore(0, "twice", "twice-not-undeleted", "--deleted");
+        walnut.delete("twice");
+        backUp();
+
+        assertThat(warningsOfRestore("twice", "twice-default"))
+                .contains("with the id " + old, "--id chooses one: " + young + " (deleted at");
+        restore(0, "twice", "twice-deleted", "--deleted");
+        assertThat(new ObjectMapper()
+                        .readTree(restore(0, "twice", "twice-by-id", "--id=" + young))
+                        .get("source_id")
+                        .asLong())
+                .isEqualTo(young);
+        assertThat(restore(1, "twice", "twice-none", "--id=" + (young + 1000)))
+                .contains("no backup has a log 'twice' with the id", old + " (deleted at");
+
+        // The backup still keeps both earlier logs, but not this one.
+        createWith("twice", "purged");
+        walnut.delete("twice");
+        walnut.purge(walnut.listDeleted("twice").stream()
+                .filter(log -> log.id() > young)
+                .findAny()
+                .orElseThrow());
+        backUp();
+        restore(0, "twice", "twice-purged");
+
+        assertThat(Stream.of("not-undeleted", "default", "deleted", "by-id", "purged")
+                        .flatMap(copy -> LogContractTest.values(walnut.read("twice-" + copy, 0)).stream()))
+                .containsExactly("young", "old", "old", "young", "purged");
+    }
+
+    /** Returns the partitions and offsets of the records of a key, oldest first. */
+    static List<String> history(Walnut client, String topic, String key) {
+        return client.history(topic, key.getBytes(UTF_8)).all().stream()
+                .map(found -> found.log().substring(topic.length()) + "@"
+                        + found.record().offset())
+                .toList();
+    }
+
+    @Test
+    void aCopyKeepsTheOrderOfAKeyWithinOneEntry() throws Exception {
+        walnut.partitioned("events").create(3, LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.partitioned("prices").create(3, LogSettings.KEEP_ALL.withCompactByKey(true));
+        for (String topic : List.of("events", "prices")) {
+            walnut.appendAll(Stream.of(2, 0, 1)
+                    .map(number -> LogAppend.to(topic + "/" + number, keyed("k")))
+                    .toList());
+        }
+        // A delete yields to a value of its entry, also if the entry is larger than a usual request.
+        byte[] key = "large".getBytes(UTF_8);
+        walnut.appendAll(List.of(
+                LogAppend.to("prices/0", Record.of(key, new byte[600_000])),
+                LogAppend.to("prices/1", Record.of(new byte[] {1}, new byte[600_000]), Record.delete(key))));
+        backUp();
+        restore(0, "events", "events-copy");
+        restore(0, "prices", "prices-copy");
+
+        assertThat(history(walnut, "events-copy", "k"))
+                .isEqualTo(history(walnut, "events", "k"))
+                .containsExactly("/2@0", "/0@0", "/1@0");
+        for (String topic : List.of("prices", "prices-copy")) {
+            assertThat(walnut.partitioned(topic)
+                            .get("k".getBytes(UTF_8))
+                            .orElseThrow()
+                            .log())
+                    .endsWith("/1");
+            assertThat(walnut.partitioned(topic).get(key)).as(topic).isPresent();
+        }
+        assertThat(restore(1, "events/0", "events-one-by-one/0")).contains("in the same millisecond");
+    }
+
     @Test
     void theSearchIgnoresACommandThatDidNotCreateTheLog() throws Exception {
         walnut.partitioned("shrunk").create(2, LogSettings.KEEP_ALL);

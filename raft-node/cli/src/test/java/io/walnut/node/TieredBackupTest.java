@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.walnut.client.LogAppend;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
@@ -276,6 +277,29 @@ class TieredBackupTest {
         restoreLog(0, "orders", "--as=again", "--to-index=" + index);
         assertThat(content(walnut, "again")).isEqualTo(records);
         assertThat(walnut.details("again").settings().compactByKey()).isFalse();
+    }
+
+    @Test
+    void aCopyKeepsTheOrderOfAKeyInArchivedAndLocalPartitions() throws Exception {
+        start("1h");
+        walnut.partitioned("events").create(3, LogSettings.KEEP_ALL.withIndexKeys(true));
+        Record event = Record.of(new byte[] {'k'}, new byte[1]);
+        for (List<Integer> order : List.of(List.of(2, 1, 0), List.of(0, 1, 2), List.of(1, 2, 0))) {
+            walnut.appendAll(order.stream()
+                    .map(number -> LogAppend.to("events/" + number, event))
+                    .toList());
+        }
+        List<String> history = RestoreLogTest.history(walnut, "events", "k");
+        for (String partition : List.of("events/0", "events/1")) {
+            walnut.alter(partition, LogSettings.UNCHANGED.withKeepLocal(Duration.ofMillis(1)));
+            await("the partition is archived", () -> walnut.details(partition).archivedEndOffset() == 3);
+        }
+        backUp();
+
+        restoreLog(0, "events", "--as=again");
+
+        assertThat(RestoreLogTest.history(walnut, "again", "k")).hasSize(9).isEqualTo(history);
+        assertThat(restoreLog(1, "events/0", "--as=one-by-one/0")).contains("in the same millisecond");
     }
 
     private String restoreLog(int exitCode, String log, String... more) {

@@ -203,7 +203,7 @@ public final class PageReader {
     }
 
     /** Like {@code Batches.locate}, but also finds archived batches, and may then return fewer. */
-    List<BatchLocation> locate(long logId, long offset, int limit) throws IOException {
+    public List<BatchLocation> locate(long logId, long offset, int limit) throws IOException {
         List<BatchLocation> local =
                 state().batches().locate(logId, offset, limit); // first, because batches only ever move to the archive
         ArchiveIndex known = state().archive();

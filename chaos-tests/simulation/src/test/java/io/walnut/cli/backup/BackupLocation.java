@@ -11,6 +11,7 @@ import io.walnut.node.grpc.admin.ClusterCalls;
 import io.walnut.node.objects.DirectoryObjectStore;
 import io.walnut.node.objects.EncryptionKeys;
 import io.walnut.node.raft.RaftOptions;
+import io.walnut.node.read.PageReader;
 import io.walnut.protocol.admin.v1.MarkBackupRequest;
 import io.walnut.simulation.operator.RestoredRecords;
 import io.walnut.wal.logs.LogInfo;
@@ -32,6 +33,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.BiFunction;
+import java.util.function.IntSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.NullUnmarked;
@@ -89,8 +91,15 @@ public final class BackupLocation {
             return backup.index();
         }
 
+        /** Returns a reader of the source, for one read at an offset. */
+        public PageReader pages(long logId, long offset) {
+            return backup.pages(logId, offset);
+        }
+
         /** Restores a log or a topic under its own name. */
-        public void into(String name, BiFunction<MethodDescriptor<?, ?>, Object, Object> server) throws IOException {
+        public void into(
+                String name, IntSupplier stateVersion, BiFunction<MethodDescriptor<?, ?>, Object, Object> server)
+                throws IOException {
             var cluster = new ClusterCalls() {
                 @Override
                 @SuppressWarnings("unchecked") // the server answers with the type of the method
@@ -99,7 +108,7 @@ public final class BackupLocation {
                 }
             };
             // The current time is given as 0, so no record has expired, and the log keeps its age limit.
-            long _ = new WholeRestore(backup, name, cluster, name, new PrintWriter(Writer.nullWriter()))
+            long _ = new WholeRestore(backup, name, cluster, stateVersion, name, new PrintWriter(Writer.nullWriter()))
                     .run(new WholeRestore.Choices(0, false, false, 0));
         }
     }
@@ -217,10 +226,13 @@ public final class BackupLocation {
     }
 
     /** Reads a log at an index, or else its last state that the backups have. */
-    public void readLog(String name, OptionalLong index, boolean onlyDeleted, Path scratch, FoundLog found)
+    public void readLog(
+            String name, OptionalLong index, boolean onlyDeleted, OptionalLong id, Path scratch, FoundLog found)
             throws IOException, InterruptedException {
         Restore restore = index.isEmpty() ? restoreTo() : restoreTo("--to-index", Long.toString(index.getAsLong()));
-        try (BackupState restored = restore.stateWith(name, index.isEmpty(), onlyDeleted, scratch)) {
+        var wanted = new LogSearch.Wanted(name, onlyDeleted, id);
+        try (BackupState restored =
+                restore.stateWith(wanted, index.isEmpty(), scratch).state()) {
             LogInfo log = restored.state().logs().describe(name).orElseThrow();
             found.accept(
                     log.id(),

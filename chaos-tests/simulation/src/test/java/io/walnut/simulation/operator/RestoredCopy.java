@@ -9,6 +9,7 @@ import io.walnut.cli.backup.DamagedBackupException;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.grpc.SocketlessServer;
+import io.walnut.node.keys.WriteOrder;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.security.Caller;
@@ -34,11 +35,13 @@ import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.machine.LogExport;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -80,7 +83,7 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
             var _ = group.member.submit(new Command.Create(model.timeMs(), "other").encode());
             LogStateMachine state = group.member.logs().pages().state();
             var server = new SocketlessServer(service, _ -> "n1");
-            for (int calls = 1 + (int) (index % 4); !restore(copy, name, server, calls); calls += 3) {
+            for (int calls = 1 + (int) (index % 4); !restore(copy, name, state, server, calls); calls += 3) {
                 check(
                         state.logs().describe(whole ? name + "/0" : name).isEmpty(),
                         "a restore becomes visible in one step",
@@ -92,6 +95,9 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
                                 .describe(whole ? topic.partition(number) : name)
                                 .orElseThrow(),
                         group);
+            }
+            if (whole && model.logs().policy(topic.id()).findsKeys()) {
+                compareKeyOrder(topic, copy, group.member.logs().pages());
             }
             // A later state, which has the log as a deleted one, has forgotten the keys that expired in between.
             compareKeys(
@@ -124,7 +130,8 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
     }
 
     /** Returns false if the run was interrupted, after so many calls. */
-    private boolean restore(BackupLocation.Copy copy, String name, SocketlessServer server, int calls)
+    private boolean restore(
+            BackupLocation.Copy copy, String name, LogStateMachine state, SocketlessServer server, int calls)
             throws IOException {
         var context = new CallContext(
                 "call",
@@ -135,7 +142,7 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
         int[] left = {calls};
         boolean[] sentKeys = {false};
         try {
-            copy.into(name, (method, request) -> {
+            copy.into(name, state::version, (method, request) -> {
                 if (left[0]-- == 0 && !sentKeys[0]) {
                     throw new InterruptedRestoreException();
                 }
@@ -213,6 +220,47 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
                 found.equals(wanted),
                 RULE,
                 () -> source.name() + " and the model at index " + index + " are " + Maps.difference(found, wanted));
+    }
+
+    /** backup.md: "a get and a history answer as they did in the source". The model has no order within an entry, but the source has. */
+    private void compareKeyOrder(KnownTopic topic, BackupLocation.Copy source, PageReader copy) throws IOException {
+        record Write(ModelRecord record, int partition, WriteOrder inSource, WriteOrder inCopy) {}
+        Map<String, List<Write>> byKey = new TreeMap<>();
+        for (int number = 0; number < topic.partitions(); number++) {
+            String name = topic.partition(number);
+            ModelLog log = scene.model.log(
+                    expected.expected.logs().describe(name).orElseThrow().id());
+            long copyId = copy.state().logs().describe(name).orElseThrow().id();
+            for (ModelRecord record : log.records.values()) {
+                if (record.payload.key() != null
+                        && !record.open
+                        && record.decidedIndex <= index
+                        && index < record.removedIndex) {
+                    boolean isValue = record.payload.value() != null;
+                    byKey.computeIfAbsent(record.payload.key(), _ -> new ArrayList<>())
+                            .add(new Write(
+                                    record,
+                                    number,
+                                    WriteOrder.of(source.pages(log.id, record.offset), log.id, record.offset, isValue)
+                                            .orElseThrow(),
+                                    WriteOrder.of(copy, copyId, record.offset, isValue)
+                                            .orElseThrow()));
+                }
+            }
+        }
+        for (List<Write> writes : byKey.values()) {
+            for (Write one : writes) {
+                for (Write other : writes) {
+                    // In a tie, the lower partition has the newer record.
+                    check(
+                            one.partition >= other.partition
+                                    || (one.inSource.compareTo(other.inSource) < 0)
+                                            == (one.inCopy.compareTo(other.inCopy) < 0),
+                            "a copy keeps the order of a key's records",
+                            () -> one + " and " + other);
+                }
+            }
+        }
     }
 
     private static String producerIds(LogStateMachine state, long logId) {

@@ -87,7 +87,7 @@ final class RestoredState {
     /** Compares what {@code restore-log} keeps, too. */
     void compareLog(String rule, ModelLog log, LogStateMachine restored) {
         if (!log.existsAt(index) && expected.logs().describe(log.id).isEmpty()) {
-            expected.deletedLogs().reveal(log.nameAt(index));
+            expected.deletedLogs().reveal(log.nameAt(index), log.id);
         }
         check(
                 restored.transactions().openIn(log.id).isEmpty(),

@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -27,6 +28,9 @@ import java.util.random.RandomGenerator;
 
 /** The rules for {@code restore} and {@code restore-log}. See docs/operate/backup.md. */
 record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
+    private static final String FINDS = "restore-log finds what the backups have";
+    private static final String PROMISED = "restore-log takes the log that the manual promises";
+
     /** A restored cluster whose records are all readable. */
     record Restored(Successor successor, Path tier, String folder) {}
 
@@ -177,6 +181,9 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
 
     // ---- one log
 
+    /** An entry that has deleted a log. */
+    private record Deletion(ModelLog log, long index) {}
+
     /** Restores the last state of a log that the backups have. */
     void restoreLog(String name, boolean onlyDeleted) throws InterruptedException {
         say("runs restore-log for " + name + (onlyDeleted ? " with --deleted" : ""));
@@ -184,7 +191,30 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
             readLog(name, OptionalLong.empty(), onlyDeleted, backups::mayBeLost);
         } catch (IOException e) {
             say("learns that the log cannot be restored");
-            check(!mustRestore(name, onlyDeleted), "restore-log finds what the backups have", e::getMessage);
+            check(!mustRestore(name, onlyDeleted), FINDS, e::getMessage);
+        }
+        Optional<Deletion> earlier = deletions(name, backups.made.lastKey()).stream()
+                .skip(1)
+                .filter(this::isKeptInNextBackup)
+                .findFirst();
+        if (earlier.isPresent()) {
+            findById(name, earlier.get());
+        }
+    }
+
+    private void findById(String name, Deletion deletion) throws InterruptedException {
+        say("runs restore-log for " + name + " with --id " + deletion.log.id);
+        try {
+            backups.location.readLog(
+                    name,
+                    OptionalLong.empty(),
+                    false,
+                    OptionalLong.of(deletion.log.id),
+                    scene.group.newDirectory(),
+                    (id, _, _, _) -> check(id == deletion.log.id, PROMISED, () -> "it takes the id " + id));
+        } catch (IOException e) {
+            // The log may have come back, and the backups may lack the entries before its next deletion.
+            check(deletion.log.deletions().anyMatch(later -> later > deletion.index), FINDS, e::toString);
         }
     }
 
@@ -197,7 +227,7 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
             say("learns that the log cannot be restored");
             check(
                     scene.model.find(name, index).isEmpty() || (!backups.made.containsKey(index) && mayRefuse(index)),
-                    "restore-log finds what the backups have",
+                    FINDS,
                     e::getMessage);
         }
     }
@@ -205,70 +235,102 @@ record Restores(Scene scene, PackLedger ledger, BackupSet backups) {
     void readLog(String name, OptionalLong point, boolean onlyDeleted, RestoredRecords.Losses losses)
             throws IOException, InterruptedException {
         String rule = "restore-log returns the whole log";
-        backups.location.readLog(name, point, onlyDeleted, scene.group.newDirectory(), (id, state, records, copy) -> {
-            ModelLog log = scene.model.log(id);
-            long found = copy.index();
-            long index = log.existsAt(found) || log.isRecoverableAt(found) ? found : log.deletedIndex - 1;
-            // backup.md: "If the backups lack later entries, it warns that a later log of that name may have existed."
-            // Bug: restore-log-after-rm-of-archived-log.
+        backups.location.readLog(
+                name,
+                point,
+                onlyDeleted,
+                OptionalLong.empty(),
+                scene.group.newDirectory(),
+                (id, state, records, copy) -> {
+                    ModelLog log = scene.model.log(id);
+                    long found = copy.index();
+                    long index = log.existsAt(found) || log.isRecoverableAt(found) ? found : log.deletedIndex - 1;
+                    requirePromised(name, point, onlyDeleted, log, found);
+                    records.compare(rule, log, index, losses);
+                    var expected = new RestoredState(scene, index);
+                    expected.compareLog(rule, log, state);
+                    if (records.unreadable().isEmpty() && scene.model.version() >= StateVersion.WHOLE_RESTORES) {
+                        Set<Trait> traits =
+                                backups.traits.getOrDefault(found, Map.of()).getOrDefault(log, Set.of());
+                        new RestoredCopy(scene, expected, index, losses).restoreAndCompare(log, copy, traits);
+                    }
+                });
+    }
+
+    /** See "Which log is restored" in backup.md. */
+    private void requirePromised(String name, OptionalLong point, boolean onlyDeleted, ModelLog log, long found) {
+        long newest = point.orElse(backups.made.lastKey());
+        Optional<ModelLog> named = scene.model.find(name, newest);
+        if (named.isPresent() && !onlyDeleted) {
+            check(named.get().equals(log) && found == newest, PROMISED, () -> log.id + " at index " + found);
+            return;
+        }
+        // A state has the log just before its deletion, or as a deleted one.
+        long taken = log.existsAt(found)
+                ? found + 1
+                : log.deletions().filter(index -> index <= found).reduce(-1L, Math::max);
+        List<Deletion> all = deletions(name, newest);
+        check(all.contains(new Deletion(log, taken)), PROMISED, () -> log.id + " at index " + found);
+        for (Deletion later : all.subList(0, all.indexOf(new Deletion(log, taken)))) {
+            // "If the backups lack later entries, it warns that a later log of that name may have existed."
+            // Bug: restore-log-takes-the-first-deletion.
             check(
-                    point.isPresent()
-                            || onlyDeleted
-                            || found == backups.made.lastKey()
-                            || log.deletedIndex - 1 <= found
-                            || (!log.name.equals(name) && !log.existsAt(found + 1))
-                            || log.namedIndex > backups.made.lastKey()
-                            || mayRefuse(log.namedIndex)
-                            || backups.made.keySet().stream()
-                                    .noneMatch(later -> later > found && later >= log.deletedIndex),
-                    "restore-log takes the last state",
-                    () -> log.name + " at index " + found);
-            records.compare(rule, log, index, losses);
-            var expected = new RestoredState(scene, index);
-            expected.compareLog(rule, log, state);
-            if (records.unreadable().isEmpty() && scene.model.version() >= StateVersion.WHOLE_RESTORES) {
-                Set<Trait> traits = backups.traits.getOrDefault(found, Map.of()).getOrDefault(log, Set.of());
-                new RestoredCopy(scene, expected, index, losses).restoreAndCompare(log, copy, traits);
-            }
-        });
+                    point.isPresent() ? !isKeptAt(later, newest) : !isKeptInNextBackup(later) && mayRefuse(later.index),
+                    PROMISED,
+                    () -> log.id + " at index " + found + ", but " + later.log.id + " was deleted at " + later.index);
+        }
+    }
+
+    /** Returns the deletions up to an index that have taken a name from a log, newest first. Leaves out the log that has the name then. */
+    private List<Deletion> deletions(String name, long upToIndex) {
+        return scene.model
+                .named(name)
+                .filter(log -> !log.existsAt(upToIndex, name))
+                .flatMap(log -> log.deletions().map(index -> new Deletion(log, index)))
+                .filter(deletion -> deletion.index <= upToIndex
+                        && deletion.log.nameAt(deletion.index).equals(name))
+                .sorted(Comparator.comparingLong(Deletion::index).reversed())
+                .toList();
+    }
+
+    private static boolean isKeptAt(Deletion deletion, long index) {
+        return deletion.log.isRecoverableAt(index)
+                && deletion.log.deletions().noneMatch(later -> later > deletion.index && later <= index);
+    }
+
+    private boolean isKeptInNextBackup(Deletion deletion) {
+        Made next = backups.made.ceilingEntry(deletion.index).getValue();
+        return isKeptAt(deletion, next.index())
+                || (deletion.log.hidden
+                        && deletion.index == deletion.log.deletedIndex
+                        && next.hidden().contains(deletion.log));
     }
 
     private boolean mustRestore(String name, boolean onlyDeleted) {
         long last = backups.made.lastKey();
-        List<ModelLog> logs =
-                scene.model.named(name).filter(log -> log.createdIndex <= last).toList();
-        Optional<ModelLog> live = scene.model.find(name, last);
-        if (!onlyDeleted
-                && live.isPresent()
-                && logs.stream()
-                        .allMatch(log -> log.equals(live.get())
-                                || log.records.values().stream().noneMatch(ModelRecord::isArchived))) {
-            return true;
+        List<Deletion> all = deletions(name, last);
+        if (!onlyDeleted && scene.model.find(name, last).isPresent()) {
+            // backup.md: it refuses "if the backup also keeps a deleted log of that name that has archived records".
+            // Bug: restore-log-refuses-reused-names.
+            return all.stream()
+                    .flatMap(deletion -> deletion.log.records.values().stream())
+                    .noneMatch(ModelRecord::isArchived);
         }
-        // KNOWN FAULT: the search by name can fail if the name has had several logs. Bug:
-        // restore-log-refuses-reused-names.
-        if (logs.stream().anyMatch(log -> !log.renames().isEmpty())) {
-            return false;
-        }
-        if (logs.stream().anyMatch(backups.made.get(last).hidden()::contains)) {
-            return onlyDeleted || live.isEmpty();
-        }
-        if (onlyDeleted || logs.size() != 1) {
-            return false;
-        }
-        ModelLog log = logs.getFirst();
-        return log.existsAt(last)
-                || (log.namedIndex == log.createdIndex
-                        && backups.made.keySet().stream().anyMatch(log::existsAt)
-                        && !mayRefuse(log.deletedIndex)
-                        && !isHiddenAtEndOfLine(log));
+        return !all.isEmpty()
+                && (!mayRefuse(all.getFirst().index)
+                        || (isKeptInNextBackup(all.getFirst())
+                                && all.stream().skip(1).allMatch(other -> isKnownToPrecede(other, all.getFirst()))));
     }
 
-    /** The search for a later log of that name would have to replay from one line of backups into another. */
-    private boolean isHiddenAtEndOfLine(ModelLog log) {
-        return backups.made.headMap(backups.made.lastKey()).entrySet().stream()
-                .anyMatch(backup -> backup.getValue().hidden().contains(log)
-                        && !backups.made.higherEntry(backup.getKey()).getValue().continues());
+    /** Without the entries, only the times of deletions that can be undone show their order. A wrong clock can make them equal. */
+    private boolean isKnownToPrecede(Deletion earlier, Deletion last) {
+        return earlier.log.equals(last.log)
+                || (!earlier.log.hidden
+                        && !last.log.hidden
+                        && scene.model.clocks.totalSlack() == 0
+                        && scene.group.entry(last.index).timeMs()
+                                        - scene.group.entry(earlier.index).timeMs()
+                                > 1000);
     }
 
     private void say(String predicate) {

@@ -158,7 +158,7 @@ final class BackupEntries implements AutoCloseable {
     }
 
     /** A backup must not fail because of a command that the state has rejected. */
-    static Optional<Command> commandIfValid(WalRecord entry) {
+    private static Optional<Command> commandIfValid(WalRecord entry) {
         try {
             Optional<ByteBuffer> command = EntryBytes.command(entry.payload());
             return command.isEmpty() ? Optional.empty() : Optional.of(Command.decode(command.get()));
@@ -168,24 +168,11 @@ final class BackupEntries implements AutoCloseable {
     }
 
     /** Returns the log or topic that a command tries to delete. */
-    static Optional<String> deletedName(Command command) {
+    private static Optional<String> deletedName(Command command) {
         return switch (command) {
             case Command.Delete delete -> Optional.of(delete.name());
             case Command.DeleteSeries delete -> Optional.of(delete.series().name());
             case Command.SoftDelete delete -> Optional.of(delete.series().name());
-            default -> Optional.empty();
-        };
-    }
-
-    /** Returns the name that a command tries to give to a log or topic. */
-    static Optional<String> createdName(Command command) {
-        return switch (command) {
-            case Command.Create create -> Optional.of(create.name());
-            case Command.Configure configure when configure.create() -> Optional.of(configure.name());
-            case Command.CreateSeries create -> Optional.of(create.name());
-            case Command.GrowSeries grow -> Optional.of(grow.series().name());
-            case Command.Undelete undelete -> Optional.of(undelete.name());
-            case Command.FinishRestore finish -> Optional.of(finish.name());
             default -> Optional.empty();
         };
     }

@@ -1,6 +1,8 @@
 package io.walnut.cli.backup;
 
 import com.google.common.base.Throwables;
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.objects.CorruptObjectException;
 import io.walnut.node.objects.MissingObjectException;
@@ -17,7 +19,6 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.command.Command;
-import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -49,6 +50,12 @@ final class BackupState implements AutoCloseable {
     private final BackupEntries entries;
     /** The backups that hold the entries, by the last entry that is taken from each. */
     private final NavigableMap<Long, Backup> backups = new TreeMap<>();
+
+    private final Cache<Long, ByteBuffer> extentPages = CacheBuilder.newBuilder()
+            .concurrencyLevel(1)
+            .maximumWeight(CACHE_BYTES)
+            .<Long, ByteBuffer>weigher((_, command) -> command.capacity())
+            .build();
 
     private BackupPacks packs;
     private @Nullable Substitutes substitutes;
@@ -95,90 +102,13 @@ final class BackupState implements AutoCloseable {
         return apply(later, next(later));
     }
 
-    /**
-     * What some entries did to the logs of one name.
-     *
-     * @param created the index of the last entry that created or brought back such a log, or -1
-     * @param createdBeforeDeletion the same, for the entries before the last deletion
-     */
-    record NameChanges(long created, long createdBeforeDeletion, boolean deletes) {}
-
-    /** Applies the entries of a later backup to find out what they do to a name, because the cluster may have refused any of them. */
-    NameChanges replayNameChanges(Backup later, long lastIndex, String log) throws IOException, InterruptedException {
-        long created = -1;
-        long createdBeforeDeletion = -1;
-        boolean deletes = false;
-        try {
-            for (long lsn = index() + 1; lsn <= lastIndex; lsn++) {
-                if (BackupEntries.commandIfValid(entries.read(later, lsn))
-                        .filter(command -> mayChange(command, log))
-                        .isEmpty()) {
-                    continue;
-                }
-                replay(later, lsn - 1);
-                Optional<Long> before = firstId(log);
-                replay(later, lsn);
-                Optional<Long> after = firstId(log);
-                if (before.isPresent() && !before.equals(after)) {
-                    createdBeforeDeletion = created;
-                    deletes = true;
-                }
-                if (after.isPresent() && !before.equals(after)) {
-                    created = lsn;
-                }
-            }
-        } catch (BackupEntries.MissingEntryException e) {
-            // A replay cannot get past a missing entry, so the search ends here.
-        }
-        return new NameChanges(created, createdBeforeDeletion, deletes);
-    }
-
-    private static boolean mayChange(Command command, String log) {
-        return BackupEntries.createdName(command)
-                .or(() -> BackupEntries.deletedName(command))
-                .filter(name -> BackupEntries.covers(name, log))
-                .isPresent();
-    }
-
-    private Optional<Long> firstId(String log) {
-        return logsOf(log).stream().findFirst().map(LogInfo::id);
-    }
-
-    /** Applies the entries of a later backup that precede the deletion of a log. Returns false if the backup lacks some of them. */
-    boolean replayUntilDeleted(Backup later, LogInfo log) throws IOException, InterruptedException {
-        try {
-            for (Optional<ByteBuffer> command = next(later);
-                    command.isEmpty() || !deletes(command.get(), log);
-                    command = next(later)) {
-                var _ = apply(later, command);
-            }
-            return true;
-        } catch (BackupEntries.MissingEntryException e) {
-            return false;
-        }
-    }
-
-    private boolean deletes(ByteBuffer command, LogInfo log) throws IOException {
-        return switch (BackupEntries.decode(command.duplicate())) {
-            case Command.Delete(String name, long id) ->
-                name.equals(log.name()) && (id == Command.ANY_LOG || id == log.id());
-            case Command.DeleteSeries(LogSeries series) -> has(series, log);
-            case Command.SoftDelete delete ->
-                has(delete.series(), log)
-                        && (delete.expectedEnd() == Command.ANY_OFFSET
-                                || state().logs()
-                                        .describe(log.id())
-                                        .filter(now -> now.endOffset() == delete.expectedEnd())
-                                        .isPresent());
-            case Command.FinishRestore finish -> has(finish.series(), log);
-            default -> false;
-        };
-    }
-
-    private boolean has(LogSeries series, LogInfo log) {
-        return series.isCurrent(state().logs())
-                && IntStream.range(0, Math.max(1, series.count()))
-                        .anyMatch(number -> log.name().equals(series.logName(number)));
+    /** Returns the id of the log with this name or, if there is none, that of partition 0 of the topic. */
+    Optional<Long> idOf(String name) {
+        return state().logs()
+                .describe(name)
+                .or(() ->
+                        state().topics().partitions(name) > 0 ? state().logs().describe(name + "/0") : Optional.empty())
+                .map(LogInfo::id);
     }
 
     /** Returns the log with this name or, if there is none, the partitions of the topic with this name. Some may be missing until {@link #upgrade}. */
@@ -254,9 +184,16 @@ final class BackupState implements AutoCloseable {
 
     /** @param skipsLost whether to return an empty page for lost records */
     RecordPage read(LogInfo log, long offset, long toOffset, boolean skipsLost) throws IOException {
+        return read(log, offset, toOffset, skipsLost, 1);
+    }
+
+    /** Reads a page that is smaller by a divisor. */
+    RecordPage read(LogInfo log, long offset, long toOffset, boolean skipsLost, int divisor) throws IOException {
+        var query = new PageReader.Query(
+                offset, toOffset, Math.ceilDiv(PAGE_RECORDS, divisor), Math.ceilDiv(PAGE_BYTES, divisor), null);
         try {
-            return new PageReader(this::state, this::command, Objects.requireNonNull(archived))
-                    .read(log.id(), new PageReader.Query(offset, toOffset, PAGE_RECORDS, PAGE_BYTES, null))
+            return pages(log.id(), offset)
+                    .read(log.id(), query)
                     .filter(page -> page.nextOffset() > offset)
                     .orElseThrow(() -> new DamagedBackupException("the index has no batch there"));
         } catch (IOException e) {
@@ -281,6 +218,23 @@ final class BackupState implements AutoCloseable {
                     ? new DamagedBackupException(message)
                     : new IOException(message, e);
         }
+    }
+
+    /** Returns a reader for one read at an offset. */
+    PageReader pages(long logId, long offset) {
+        boolean isArchived = offset < state().archive().extents(logId).endOffset();
+        return new PageReader(
+                this::state, isArchived ? this::extentPage : this::command, Objects.requireNonNull(archived));
+    }
+
+    /** Partitions that are read in turn would otherwise download the segments with their pages of extents in turn. */
+    private ByteBuffer extentPage(long lsn) throws IOException {
+        ByteBuffer command = extentPages.getIfPresent(lsn);
+        if (command == null) {
+            command = command(lsn);
+            extentPages.put(lsn, command);
+        }
+        return command.duplicate();
     }
 
     /** Returns the command of an entry. Caches the last one, because the batches of an entry are read consecutively. */

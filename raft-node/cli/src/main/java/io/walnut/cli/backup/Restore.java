@@ -36,6 +36,15 @@ public final class Restore implements AutoCloseable {
     /** The positions in {@code ids} of the backups that have already been compared with their predecessor. */
     private final Set<Integer> compared = new HashSet<>();
 
+    /** The entries of a backup do not follow those of the one before it. */
+    static final class OtherLineException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        OtherLineException(String message) {
+            super(message);
+        }
+    }
+
     /** The index counts only if there is no time. */
     Restore(Archive archive, List<BackupId> ids, long toIndex, @Nullable Instant toTime) {
         this.archive = archive;
@@ -104,12 +113,12 @@ public final class Restore implements AutoCloseable {
      * Opens the state at the chosen point for reading one log or topic.
      *
      * @param search whether to ignore the point, and to take the last state of the log that the backups can provide
-     * @param onlyDeleted whether to pass over a log that has taken the name of a deleted one
      */
-    BackupState stateWith(String log, boolean search, boolean onlyDeleted, Path scratch)
+    LogSearch.Found stateWith(LogSearch.Wanted log, boolean search, Path scratch)
             throws IOException, InterruptedException {
-        var finder = new LogSearch(archive, ids, this, log, onlyDeleted, scratch);
-        return search ? finder.last() : finder.at(index(scratch));
+        try (var finder = new LogSearch(archive, ids, this, log, scratch)) {
+            return search ? finder.last() : finder.at(index(scratch));
+        }
     }
 
     /** Returns the last range of entries after an index that the backups are not known to have, such as "from index 3 to 9". */
@@ -163,7 +172,7 @@ public final class Restore implements AutoCloseable {
         }
         Backup.Replay replay = backup.replay();
         if (position > 0 && replay != null && !replay.continues(ids.get(position - 1))) {
-            throw new IOException(
+            throw new OtherLineException(
                     "backup " + backup.id() + " is not known to continue " + ids.get(position - 1)
                             + ", as when a cluster has been put back to older volumes; restore one of them with --backup, or a point that is not between them");
         }
@@ -171,7 +180,7 @@ public final class Restore implements AutoCloseable {
             OptionalLong differing = BackupOverlap.compare(archive, ids.get(position - 1), backup)
                     .differingEntry();
             if (differing.isPresent()) {
-                throw new IOException(
+                throw new OtherLineException(
                         "backup " + backup.id() + " does not continue " + ids.get(position - 1)
                                 + ": they have different entries at index " + differing.getAsLong()
                                 + ", as when a cluster has been put back to older volumes; restore one of them with --backup, or a point that is not between them");

@@ -19,6 +19,7 @@ import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -60,8 +61,14 @@ final class RestoreLogCommand implements Callable<Integer> {
             description = "Leave out the records below this offset that are not restored yet, to get past lost ones.")
     long skipTo;
 
-    @Option(names = "--deleted", description = "Restore a deleted log although a new log has taken its name.")
+    @Option(
+            names = "--deleted",
+            description = "Restore the log that was deleted last, although another log has its name.")
     boolean deleted;
+
+    @Option(names = "--id", paramLabel = "ID", description = "Choose among several logs that have had the name.")
+    @Nullable
+    Long id;
 
     @Option(names = "--skip-lost", description = "Leave out all lost records.")
     boolean skipLost;
@@ -87,37 +94,19 @@ final class RestoreLogCommand implements Callable<Integer> {
                     "--as is '" + name + "', but the Kafka port owns the logs below " + ServiceOperation.INTERNAL_PREFIX
                             + "; choose another name");
         }
+        var wanted = new LogSearch.Wanted(log, deleted, id == null ? OptionalLong.empty() : OptionalLong.of(id));
         Path scratch = Files.createTempDirectory("walnut-backup-");
         try (Restore restore = point.open();
                 Walnut walnut = client.connect(parent.terminal);
-                BackupState restored = restore.stateWith(log, !point.isGiven(), deleted, scratch)) {
+                LogSearch.Found found = restore.stateWith(wanted, !point.isGiven(), scratch)) {
+            BackupState restored = found.state();
             List<LogInfo> sources = restored.logsOf(log);
             LogInfo source = sources.getFirst();
             boolean single = source.name().equals(log);
-            err.println(Printable.of("walnut: restoring '" + log + "' as it was at index " + restored.index()));
-            Backup.Replay replay = restored.backup().replay();
-            boolean followsDeletion = replay != null
-                    && replay.toIndex() == restored.index()
-                    && replay.deleted() != null
-                    && replay.mayDelete(log);
-            if (!deleted && restored.state().deletedLogs().has(log)) {
-                err.println(Printable.of(
-                        "walnut: the backup also has an earlier, deleted '" + log + "'; --deleted chooses that one"));
-            } else if (!deleted && followsDeletion) { // the backup does not say whether that deletion was undone
-                err.println(Printable.of("walnut: '" + log + "' was deleted before this point; unless it was undeleted,"
-                        + " that was an earlier log, and --deleted chooses that one"));
-            }
-            if (!point.isGiven()) {
-                restore.gapAfter(restored.index())
-                        .ifPresent(gap -> err.println(
-                                Printable.of("walnut: warning: the backups may lack the entries " + gap + ". A later '"
-                                        + log + "' that existed only then cannot be restored; this one was created at "
-                                        + Instant.ofEpochMilli(source.createdMs()))));
-            }
-            err.flush();
+            reportChoice(restore, found, source, err);
             long records;
             if (canRestoreWhole(walnut)) {
-                records = new WholeRestore(restored, log, walnut.admin()::call, name, err)
+                records = new WholeRestore(restored, log, walnut.admin()::call, () -> stateVersion(walnut), name, err)
                         .run(new WholeRestore.Choices(skipTo, skipLost, keepExpired, System.currentTimeMillis()));
             } else if (single && !skipLost) {
                 records = new LogRestore(restored, log, walnut, name, err).run(skipTo);
@@ -127,6 +116,7 @@ final class RestoreLogCommand implements Callable<Integer> {
             }
             Map<String, @Nullable Object> row = new LinkedHashMap<>();
             row.put("log", name);
+            row.put("source_id", found.id());
             row.put("backup", restored.backup().id());
             row.put("index", restored.index());
             row.put("start_offset", single ? source.startOffset() : null);
@@ -144,6 +134,38 @@ final class RestoreLogCommand implements Callable<Integer> {
         }
     }
 
+    /** Says which log is restored, and which others the user may have meant. */
+    private void reportChoice(Restore restore, LogSearch.Found found, LogInfo source, PrintWriter err)
+            throws IOException {
+        long index = found.state().index();
+        err.println(Printable.of(
+                "walnut: restoring '" + log + "' with the id " + found.id() + " as it was at index " + index));
+        Backup.Replay replay = found.state().backup().replay();
+        if (!found.others().isEmpty()) {
+            err.println(Printable.of("walnut: other logs have had that name, and --id chooses one: " + found.others()));
+        } else if (!deleted
+                && id == null
+                && !found.isDeleted()
+                && replay != null
+                && replay.toIndex() == index
+                && replay.deleted() != null
+                && replay.mayDelete(log)) {
+            err.println(Printable.of("walnut: '" + log + "' was deleted before this point; unless it was undeleted,"
+                    + " that was an earlier log, and --deleted chooses that one"));
+        }
+        restore.gapAfter(found.certainUpTo())
+                .ifPresent(gap -> err.println(Printable.of("walnut: warning: the backups may lack the entries " + gap
+                        + ". A later '" + log + "' that existed only then cannot be restored; this one was created at "
+                        + Instant.ofEpochMilli(source.createdMs()))));
+        err.flush();
+    }
+
+    private static int stateVersion(Walnut walnut) {
+        return walnut.admin()
+                .call(UpgradeServiceGrpc.getGetUpgradeStatusMethod(), GetUpgradeStatusRequest.getDefaultInstance())
+                .getStateVersion();
+    }
+
     /**
      * Asks for the state version in use, because a node's status reports only the latest version that the node supports. A new, empty
      * cluster also qualifies, because it switches to that version when its first log is created.
@@ -153,9 +175,7 @@ final class RestoreLogCommand implements Callable<Integer> {
             return false;
         }
         try {
-            int version = walnut.admin()
-                    .call(UpgradeServiceGrpc.getGetUpgradeStatusMethod(), GetUpgradeStatusRequest.getDefaultInstance())
-                    .getStateVersion();
+            int version = stateVersion(walnut);
             return version >= StateVersion.WHOLE_RESTORES
                     || (version == 1 && walnut.list("").isEmpty());
         } catch (WalnutException e) {

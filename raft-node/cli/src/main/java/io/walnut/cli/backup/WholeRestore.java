@@ -19,6 +19,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.machine.LogExport;
 import io.walnut.wal.logs.machine.LogStateMachine;
@@ -31,6 +32,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import java.util.stream.IntStream;
 
 /** Copies a log, or all partitions of a topic, from a backup into a running cluster, with all that they had. See ADR 51. For one thread. */
@@ -46,6 +48,7 @@ final class WholeRestore {
     private final List<LogInfo> sources;
 
     private final ClusterCalls cluster;
+    private final IntSupplier targetVersion;
     private final RestoreTarget target;
     private final PrintWriter err;
 
@@ -57,13 +60,21 @@ final class WholeRestore {
      */
     record Choices(long skipTo, boolean skipLost, boolean keepExpired, long nowMs) {}
 
-    WholeRestore(BackupState backup, String oldName, ClusterCalls cluster, String newName, PrintWriter err) {
+    /** @param targetVersion asks the cluster for the version of its state */
+    WholeRestore(
+            BackupState backup,
+            String oldName,
+            ClusterCalls cluster,
+            IntSupplier targetVersion,
+            String newName,
+            PrintWriter err) {
         backup.upgrade();
         this.backup = backup;
         this.state = backup.state();
         this.oldName = oldName;
         this.sources = backup.logsOf(oldName);
         this.cluster = cluster;
+        this.targetVersion = targetVersion;
         this.err = err;
         String identity = backup.backup().cluster() + "/" + backup.backup().history() + "/" + backup.index() + "/"
                 + sources.getFirst().id();
@@ -93,17 +104,18 @@ final class WholeRestore {
         BeginRestoreResponse begun = begin();
         List<RecordCopy.Progress> logs = IntStream.range(0, sources.size())
                 .mapToObj(number -> new RecordCopy.Progress(
-                        sources.get(number), begun.getLogIds(number), begun.getEndOffsets(number)))
+                        backup, sources.get(number), begun.getLogIds(number), begun.getEndOffsets(number)))
                 .toList();
         if (choices.skipTo > logs.getFirst().read) {
             say("leaving out the offsets from " + logs.getFirst().read + " to " + (choices.skipTo - 1));
             logs.getFirst().read = choices.skipTo;
         }
-        boolean ordered = sources.size() > 1
-                && sources.stream()
-                        .anyMatch(log -> state.logs().policy(log.id()).compactByKey());
+        int version = targetVersion.getAsInt(); // only now, because a new cluster switches with its first log
         long records = new RecordCopy(
-                        backup, cluster, target, ordered, choices.skipLost ? lost -> say("leaving out " + lost) : null)
+                        backup,
+                        new ImportRequests(cluster, target),
+                        order(version, begun.getArchives()),
+                        choices.skipLost ? lost -> say("leaving out " + lost) : null)
                 .run(logs);
         copyKeys(choices.nowMs);
         Map<Setting, Long> changes = changes(choices, begun.getArchives());
@@ -111,10 +123,12 @@ final class WholeRestore {
         for (RecordCopy.Progress log : logs) {
             boolean renames = !target.getName().equals(oldName);
             cluster.importState(
-                    target, log.targetId, new LogExport(state).stateOf(log.source.id(), renames, changes, old -> {
-                                deadLetterLogs.add(deadLetterLog(old));
-                                return deadLetterLog(old);
-                            }));
+                    target,
+                    log.targetId,
+                    new LogExport(state).stateOf(log.source.id(), version, renames, changes, old -> {
+                        deadLetterLogs.add(deadLetterLog(old));
+                        return deadLetterLog(old);
+                    }));
         }
         deadLetterLogs.forEach(this::createIfAbsent);
         var _ = cluster.call(
@@ -124,6 +138,20 @@ final class WholeRestore {
                         .setFirstLogId(begun.getLogIds(0))
                         .build());
         return records;
+    }
+
+    private RecordCopy.Order order(int version, boolean archives) {
+        if (sources.size() == 1
+                || sources.stream()
+                        .noneMatch(log -> state.logs().policy(log.id()).findsKeys())) {
+            return RecordCopy.Order.NONE;
+        }
+        boolean losesSlots = archives
+                && version < StateVersion.ARCHIVED_SLOTS
+                && sources.stream()
+                        .anyMatch(log ->
+                                isArchived(log) || state.logs().policy(log.id()).archives());
+        return losesSlots ? RecordCopy.Order.BY_ENTRIES : RecordCopy.Order.BY_SLOTS;
     }
 
     private void warnOfOtherLogs() {

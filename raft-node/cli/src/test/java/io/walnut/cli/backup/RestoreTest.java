@@ -16,11 +16,13 @@ import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.BatchSummary;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.LogSeries;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -34,10 +36,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.stream.IntStream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -88,7 +92,8 @@ class RestoreTest {
                 directory);
 
         try (Restore restore = new Restore(archive, archive.ids(), 4, null);
-                BackupState restored = restore.stateWith("a", false, false, directory)) {
+                BackupState restored =
+                        restore.stateWith(named("a"), false, directory).state()) {
             RecordPage page =
                     restored.read(restored.state().logs().describe("a").orElseThrow(), 0);
             assertThat(page.runs()).extracting(RecordPage.Run::baseOffset).containsExactly(1L);
@@ -117,7 +122,8 @@ class RestoreTest {
                 directory);
 
         try (Restore restore = new Restore(archive, archive.ids(), 3, null);
-                BackupState restored = restore.stateWith("a", false, false, directory)) {
+                BackupState restored =
+                        restore.stateWith(named("a"), false, directory).state()) {
             assertThat(restored.read(restored.state().logs().describe("a").orElseThrow(), 0)
                             .runs())
                     .hasSize(1);
@@ -144,8 +150,57 @@ class RestoreTest {
                 directory);
 
         try (Restore restore = new Restore(archive, archive.ids(), 0, Instant.ofEpochMilli(5))) {
-            assertThatThrownBy(() -> restore.stateWith("c", false, false, directory))
+            assertThatThrownBy(() ->
+                            restore.stateWith(named("c"), false, directory).state())
                     .hasMessageContainingAll("does not continue", "at index 1");
+        }
+    }
+
+    private static LogSearch.Wanted named(String log) {
+        return new LogSearch.Wanted(log, false, OptionalLong.empty());
+    }
+
+    @ParameterizedTest
+    @CsvSource(textBlock = """
+            # the times at which the logs 1, 2, and again 1 are deleted, the id that is asked for, and the id that is found
+            10, 20, 30,  , 1
+            10, 20, 30, 2, 2
+            10, 20, 20,  ,
+            10, 20, 20, 1, 1
+            """)
+    void ofSeveralDeletedLogsAPointGivesTheOneThatWasCertainlyDeletedLast(
+            long firstMs,
+            long secondMs,
+            long thirdMs,
+            @Nullable Long asked,
+            @Nullable Long found,
+            @TempDir Path directory)
+            throws Exception {
+        Archive archive = backUp(
+                List.of(
+                        new Command.Upgrade(StateVersion.SOFT_DELETES),
+                        new Command.Create(1, "a"),
+                        new Command.SoftDelete(firstMs, new LogSeries("a", 1, 0), Command.ANY_OFFSET),
+                        new Command.Create(firstMs, "a"),
+                        new Command.SoftDelete(secondMs, new LogSeries("a", 2, 0), Command.ANY_OFFSET),
+                        new Command.Undelete(1, "a", false, false),
+                        new Command.SoftDelete(thirdMs, new LogSeries("a", 1, 0), Command.ANY_OFFSET),
+                        new Command.Create(thirdMs, "other")),
+                "complete",
+                -1,
+                directory);
+        var wanted = new LogSearch.Wanted("a", false, asked == null ? OptionalLong.empty() : OptionalLong.of(asked));
+
+        try (Restore restore = new Restore(archive, archive.ids(), 6, null)) {
+            if (found == null) {
+                assertThatThrownBy(() -> restore.stateWith(wanted, false, directory))
+                        .hasMessageContainingAll("choose one with --id", "1 (deleted at", "2 (deleted at");
+                return;
+            }
+            try (LogSearch.Found log = restore.stateWith(wanted, false, directory)) {
+                assertThat(log.state().idOf("a")).contains(found);
+                assertThat(log.others()).startsWith((3 - found) + " (deleted at");
+            }
         }
     }
 

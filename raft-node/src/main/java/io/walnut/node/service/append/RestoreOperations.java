@@ -85,7 +85,7 @@ public final class RestoreOperations {
      * A batch, or only a gap if it has no records.
      *
      * @param fromOffset where the log must end
-     * @param entry the entry that had the batch, if the order of keys depends on it. Otherwise 0
+     * @param entry identifies the entry that had the batch, if the order of keys depends on it. Otherwise 0
      */
     public record Part(long logId, long fromOffset, RecordPage.Run batch, long entry) {}
 
@@ -228,8 +228,10 @@ public final class RestoreOperations {
             // Batches with the same time are ordered by their entries, but a different rule applies within one entry.
             // So keep such batches in separate commands if they had separate entries.
             boolean sameEntry = before != null && part.entry != 0 && part.entry == before.entry;
-            boolean tie =
-                    before != null && part.entry != before.entry && batch.timestampMs() == before.batch.timestampMs();
+            // The state replaces each time that lies in the future with the present one.
+            boolean tie = before != null
+                    && part.entry != before.entry
+                    && Math.min(batch.timestampMs(), nowMs) == Math.min(before.batch.timestampMs(), nowMs);
             if (tie || commandBytes + itemBytes > config.limits().entryBytes() / (sameEntry ? 1 : 2)) {
                 endCommand.run();
             }
@@ -331,7 +333,7 @@ public final class RestoreOperations {
         KnownTopic topic = replica.topics().find(name).orElseThrow(() -> ServiceException.deleted(name));
         if (topic.state().writerEpoch() != target.epoch() || topic.partitions() != target.logs()) {
             throw ServiceException.refused("'" + target.name
-                    + "' has an unfinished restore of another log or point; add --to-index with the index that its first run printed, or give that restore up with 'walnut log rm "
+                    + "' has an unfinished restore of another log or point; add --id and --to-index with the id and the index that its first run printed, or give that restore up with 'walnut log rm "
                     + name + "'");
         }
         return topic;

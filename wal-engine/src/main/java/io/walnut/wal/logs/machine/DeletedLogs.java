@@ -4,6 +4,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.NameChange;
 import io.walnut.wal.logs.RecoverableLog;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
@@ -19,11 +20,13 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +49,22 @@ public final class DeletedLogs {
 
     private final AtomicInteger recoverableLogs = new AtomicInteger();
 
+    /** The same deletions by name, because each call for a missing log asks for them. */
+    private final NavigableSet<Named> byName =
+            new ConcurrentSkipListSet<>(Comparator.comparing(Named::name).thenComparingLong(Named::id));
+
+    private record Named(String name, long id) {}
+
+    /**
+     * A deleted log or topic that the state still has.
+     *
+     * @param id that of the log, or of partition 0
+     * @param storedMs the stored time of the deletion, which is known only while the deletion can be undone
+     * @param visibleMs that time as users see it, or 0
+     * @param hasArchived whether that log or partition has archived records
+     */
+    public record Kept(long id, OptionalLong storedMs, long visibleMs, boolean hasArchived) {}
+
     DeletedLogs(LogStateMachine state) {
         this.state = state;
     }
@@ -65,6 +84,7 @@ public final class DeletedLogs {
         } else { // the log comes from an image that is being loaded, so there are no readers yet
             recoverable.computeIfAbsent(deletion, _ -> new ArrayList<>()).add(log);
             recoverableLogs.incrementAndGet();
+            byName.add(named(deletion, log));
         }
     }
 
@@ -95,7 +115,14 @@ public final class DeletedLogs {
         }
         recoverable.put(deletion, List.copyOf(all));
         recoverableLogs.addAndGet(all.size());
+        byName.add(named(deletion, first));
+        state.announce(NameChange.Kind.DELETED, delete.series().name(), partitions);
         return LogStateMachine.done(first);
+    }
+
+    /** Takes any log of the deletion. */
+    private static Named named(Deletion deletion, LogState log) {
+        return new Named(deletion.partitions() == 0 ? log.name() : LogName.parent(log.name()), deletion.id());
     }
 
     Result undelete(Command.Undelete undelete) {
@@ -117,6 +144,7 @@ public final class DeletedLogs {
                         all.getFirst().setTopic(all.getFirst().topic().withSettings(changes));
                     }
                     publishing.publish(all, all.getFirst().name(), undelete.name(), deletion.partitions());
+                    state.announce(NameChange.Kind.UNDELETED, undelete.name(), deletion.partitions());
                     return LogStateMachine.done(all.getFirst());
                 });
     }
@@ -151,6 +179,7 @@ public final class DeletedLogs {
     private List<LogState> take(Deletion deletion) {
         List<LogState> all = byNumber(Objects.requireNonNull(recoverable.remove(deletion)));
         recoverableLogs.addAndGet(-all.size());
+        byName.remove(named(deletion, all.getFirst()));
         all.forEach(state.byId::beforeChange);
         return all;
     }
@@ -175,6 +204,27 @@ public final class DeletedLogs {
         return Optional.ofNullable(deletionOf(id))
                 .flatMap(deletion ->
                         Optional.ofNullable(recoverable.get(deletion)).map(all -> describe(deletion, all)));
+    }
+
+    /** Lazily returns the deletions that can be undone, and that have taken this name from a log, a topic or a partition. */
+    public Stream<RecoverableLog> recoverableAs(String name) {
+        return idsOfDeletions(name).flatMap(id -> find(id).stream());
+    }
+
+    private Stream<Long> idsOfDeletions(String name) {
+        int number = LogName.partitionNumber(name);
+        Stream<Long> topics = number < 0
+                ? Stream.empty()
+                : idsNamed(LogName.parent(name))
+                        .filter(id -> Optional.ofNullable(deletionOf(id))
+                                .filter(deletion -> deletion.partitions() > number)
+                                .isPresent());
+        return Stream.concat(idsNamed(name), topics);
+    }
+
+    private Stream<Long> idsNamed(String name) {
+        return byName.subSet(new Named(name, 0), new Named(name, Long.MAX_VALUE)).stream()
+                .map(Named::id);
     }
 
     /** Returns whether the logs of a deletion that can be undone were partitions; see {@link Deletion#inTopic}. */
@@ -239,10 +289,9 @@ public final class DeletedLogs {
                         Compaction.after(Math.max(info.createdMs(), info.lastAppendMs()), settings.idleSealMs()));
             }
         }
-        String name = all.getFirst().name();
         return new RecoverableLog(
                 deletion.id(),
-                deletion.partitions() == 0 ? name : LogName.parent(name),
+                named(deletion, all.getFirst()).name(),
                 deletion.partitions(),
                 state.rewinds().visible(deletion.timestampMs()),
                 records,
@@ -316,39 +365,41 @@ public final class DeletedLogs {
                 .toList();
     }
 
-    /** Returns whether the state has a deleted log, partition or topic of this name. */
-    public boolean has(String name) {
-        return newest(name).isPresent();
+    /** Returns the deleted logs, partitions and topics of this name, sorted by id. For a state that no command changes meanwhile. */
+    public List<Kept> keptAs(String name) {
+        Stream<LogState> soft = idsOfDeletions(name).map(id -> {
+            List<LogState> all =
+                    byNumber(Objects.requireNonNull(recoverable.get(Objects.requireNonNull(deletionOf(id)))));
+            return all.stream().filter(log -> log.name().equals(name)).findAny().orElse(all.getFirst());
+        });
+        return Stream.concat(
+                        soft, logs.values().stream().filter(log -> log.name().equals(name)))
+                .map(this::kept)
+                .sorted(Comparator.comparingLong(Kept::id))
+                .toList();
     }
 
-    /** Like {@link #has}, but also requires that the deleted log has archived records. */
-    public boolean hasArchived(String name) {
-        return newest(name).filter(log -> !log.archived().isEmpty()).isPresent();
+    private Kept kept(LogState log) {
+        Deletion deletion = log.deletion();
+        return new Kept(
+                log.id,
+                deletion == null ? OptionalLong.empty() : OptionalLong.of(deletion.timestampMs()),
+                deletion == null ? 0 : state.rewinds().visible(deletion.timestampMs()),
+                !log.archived().isEmpty());
     }
 
     /**
-     * Lets readers find the newest deleted log of a name, and the other partitions of its topic, in place of any others. This is not a command:
-     * it is for a state that was loaded from a backup, and that is only read afterwards.
+     * Lets readers find one of {@link #keptAs}, and the other partitions of its topic, in place of any others. This is not a command: it is for
+     * a state that was loaded from a backup, and that is only read afterwards.
      */
-    public void reveal(String name) {
-        LogState found = newest(name).orElseThrow();
+    public void reveal(String name, long id) {
+        LogState found = Objects.requireNonNull(state.byId.stored(id));
         Deletion deletion = found.deletion();
-        logs.remove(found.id);
+        logs.remove(id);
         Optional.ofNullable(state.log(name)).ifPresent(state.byName::remove);
         for (LogState log : deletion == null ? List.of(found) : take(deletion)) {
             log.setDeletion(null);
             state.giveName(log);
         }
-    }
-
-    private Optional<LogState> newest(String name) {
-        Stream<LogState> soft = recoverable.entrySet().stream()
-                .flatMap(entry -> entry.getValue().stream()
-                        .filter(log -> log.name().equals(name)
-                                || (entry.getKey().partitions() > 0
-                                        && log.name().equals(name + "/0"))));
-        return Stream.concat(
-                        soft, logs.values().stream().filter(log -> log.name().equals(name)))
-                .max(Comparator.comparingLong(log -> log.id));
     }
 }

@@ -16,20 +16,25 @@ import java.util.function.UnaryOperator;
 
 /** Reads what a restore needs beside the records. For a state that was loaded from a backup, and that no command changes meanwhile. */
 public record LogExport(LogStateMachine state) {
-    /** For a copy that gets the name of its source. */
+    /** For a copy that gets the name of its source, in a state of the same version. */
     public byte[] stateOf(long logId, Map<Setting, Long> changes, UnaryOperator<String> deadLetterLog) {
-        return stateOf(logId, false, changes, deadLetterLog);
+        return stateOf(logId, state.version(), false, changes, deadLetterLog);
     }
 
     /**
      * Returns the state of a log for {@link Command.ImportState}.
      *
+     * @param targetVersion the version of the state that gets the copy
      * @param renames whether the copy gets another name
      * @param changes replace its settings
      * @param deadLetterLog maps the names of the logs to which its queues send dead letters
      */
     public byte[] stateOf(
-            long logId, boolean renames, Map<Setting, Long> changes, UnaryOperator<String> deadLetterLog) {
+            long logId,
+            int targetVersion,
+            boolean renames,
+            Map<Setting, Long> changes,
+            UnaryOperator<String> deadLetterLog) {
         LogState source = Objects.requireNonNull(state.byId.get(logId));
         var copy = new LogState(source.id, LogsByName.bytes(source.name()), 0);
         copy.restore(source.startOffset(), source.endOffset(), 0);
@@ -48,6 +53,7 @@ public record LogExport(LogStateMachine state) {
             topic = topic.withQueue(queue.getKey(), mapped(queue.getValue(), deadLetterLog));
         }
         copy.setTopic(topic);
+        copy.limitTo(targetVersion);
         return Image.encode(copy);
     }
 

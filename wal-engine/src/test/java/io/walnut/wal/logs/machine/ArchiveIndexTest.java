@@ -112,7 +112,7 @@ class ArchiveIndexTest {
         logs.state.batches().eachBatch(0, Long.MAX_VALUE, (log, _) -> live.add(log.id()));
         assertThat(Collections.frequency(live, 1L)).as("what the cleaner keeps").isEqualTo(10);
 
-        logs.state.deletedLogs().reveal("a");
+        logs.state.deletedLogs().reveal("a", 1);
 
         assertThat(logs.state.logs().describe("a").orElseThrow().endOffset()).isEqualTo(20);
         assertThat(archive().extents(1).endOffset()).isEqualTo(10);
@@ -152,7 +152,7 @@ class ArchiveIndexTest {
         logs.apply(new Command.EndTransaction(1, "t", producer, false));
         logs.restart();
 
-        logs.state.deletedLogs().reveal("a");
+        logs.state.deletedLogs().reveal("a", 1);
         assertThat(logs.state.transactions().stableOffset(1)).hasValue(3);
         assertThat(logs.state.batches().locate(1, 0, 100)).isEmpty();
     }

@@ -148,7 +148,11 @@ class ArchivePagesTest {
         settleAndCompare();
         paged.cleanAndRestart();
 
-        paged.state.deletedLogs().reveal("log-1");
+        paged.state
+                .deletedLogs()
+                .reveal(
+                        "log-1",
+                        paged.state.deletedLogs().keptAs("log-1").getFirst().id());
         assertThat(paged.extents(1)).isEqualTo(before);
     }
 

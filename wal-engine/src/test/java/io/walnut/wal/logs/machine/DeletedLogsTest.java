@@ -2,11 +2,14 @@ package io.walnut.wal.logs.machine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.wal.logs.NameChange;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import java.io.ByteArrayInputStream;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -69,5 +72,44 @@ class DeletedLogsTest {
         apply(delete);
         apply(new Command.Purge(2, List.of(id)));
         assertThat(state.deletedLogs().keptName(id)).isEmpty();
+    }
+
+    @Test
+    void deletionsAreAnnouncedAndFoundByTheNamesThatTheyHaveTaken() throws Exception {
+        List<String> changes = new ArrayList<>();
+        state.addListener(new LogStateMachine.Listener() {
+            @Override
+            public void nameChanged(NameChange change) {
+                changes.add(change.kind() + " " + change.name() + " " + change.partitions());
+            }
+        });
+        apply(new Command.Upgrade(StateVersion.latest()));
+        apply(new Command.CreateSeries(1, "t", 2, Map.of(), ""));
+        apply(new Command.SoftDelete(2, new LogSeries("t", 1, 2), Command.ANY_OFFSET));
+
+        LogStateMachine loaded = LogStateMachine.load(new ByteArrayInputStream(LogStateMachineModelTest.save(state)));
+        for (DeletedLogs deleted : List.of(state.deletedLogs(), loaded.deletedLogs())) {
+            assertThat(Stream.of("t", "t/0", "t/1", "t/2", "u")
+                            .filter(name -> deleted.recoverableAs(name).count() == 1))
+                    .containsExactly("t", "t/0", "t/1");
+            assertThat(deleted.keptAs("t/1")).extracting(DeletedLogs.Kept::id).containsExactly(2L);
+        }
+
+        apply(new Command.Undelete(1, "u", false, false));
+        apply(new Command.SoftDelete(3, new LogSeries("u", 1, 2), Command.ANY_OFFSET));
+        assertThat(state.deletedLogs().recoverableAs("t")).isEmpty();
+        apply(new Command.Undelete(1, "u", false, false));
+        apply(new Command.DeleteSeries(new LogSeries("u", 1, 2)));
+        apply(new Command.Create(4, "single"));
+        apply(new Command.Delete("single", Command.ANY_LOG));
+        apply(new Command.Delete("missing", Command.ANY_LOG));
+        assertThat(changes)
+                .containsExactly(
+                        "DELETED t 2",
+                        "UNDELETED u 2",
+                        "DELETED u 2",
+                        "UNDELETED u 2",
+                        "DELETED_FOR_GOOD u 2",
+                        "DELETED_FOR_GOOD single 0");
     }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.walnut.wal.logs.JobRange;
+import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
@@ -13,10 +14,12 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.command.QueueRequest;
+import io.walnut.wal.logs.image.ImageReader;
 import java.io.ByteArrayInputStream;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
@@ -91,6 +94,20 @@ class RestoreCommandsTest {
                     })
                     .as("seed %d", seed)
                     .doesNotThrowAnyException();
+        }
+    }
+
+    @Test
+    void anExportLeavesOutWhatAnOlderStateCannotDecode() throws Exception {
+        LogStateMachine state = beforeTheLastStep();
+        Objects.requireNonNull(state.byId.get(1)).setKeyMetadata(KeyMetadata.NONE.withSwitchAt(1));
+        var export = new LogExport(state);
+
+        for (int version : List.of(StateVersion.WHOLE_RESTORES, StateVersion.KEY_VERSIONS)) {
+            assertThat(ImageReader.decode(export.stateOf(1, version, false, Map.of(), name -> name))
+                            .keyMetadata()
+                            .equals(KeyMetadata.NONE))
+                    .isEqualTo(version < StateVersion.KEY_VERSIONS);
         }
     }
 }

@@ -265,7 +265,12 @@ final class TableCommands {
         long to = option("to", Integer.MAX_VALUE);
         for (int number = 0; number < logs.size(); number++) {
             byte[] bytes = new LogExport(backup)
-                    .stateOf(logs.get(number).id(), renames, changes, old -> renames ? name + ".dead-letters" : old);
+                    .stateOf(
+                            logs.get(number).id(),
+                            StateVersion.latest(),
+                            renames,
+                            changes,
+                            old -> renames ? name + ".dead-letters" : old);
             ByteBuffer part = ByteBuffer.wrap(bytes, from, (int) Math.min(to, bytes.length) - from);
             if (apply(new Command.ImportState(id(working + "/" + number), from, part))
                     instanceof Result.Rejected refused) {

@@ -1,0 +1,52 @@
+package io.walnut.cli.backup;
+
+import io.walnut.node.grpc.admin.ClusterCalls;
+import io.walnut.protocol.admin.v1.ImportBatchesRequest;
+import io.walnut.protocol.admin.v1.RecoveryServiceGrpc;
+import io.walnut.protocol.admin.v1.RestoreTarget;
+import java.util.List;
+
+/** Gathers the batches of a restore into requests, and sends them in order. For one thread. */
+final class ImportRequests {
+    private static final int USUAL_BYTES = 512 << 10;
+
+    /** Somewhat less than the largest message that a node accepts. */
+    private static final int MAX_BYTES = 16 << 20;
+
+    private static final int PART_BYTES = 64;
+
+    private final ClusterCalls cluster;
+    private final ImportBatchesRequest.Builder request;
+    private long requestBytes;
+
+    ImportRequests(ClusterCalls cluster, RestoreTarget target) {
+        this.cluster = cluster;
+        this.request = ImportBatchesRequest.newBuilder().setTarget(target);
+    }
+
+    /** Adds parts that should share a request. */
+    void add(List<ImportBatchesRequest.Part.Builder> parts) {
+        if (requestBytes + parts.stream().mapToLong(ImportRequests::bytes).sum() > USUAL_BYTES) {
+            send();
+        }
+        for (var part : parts) {
+            if (requestBytes + bytes(part) > MAX_BYTES) {
+                send();
+            }
+            request.addParts(part);
+            requestBytes += bytes(part);
+        }
+    }
+
+    private static long bytes(ImportBatchesRequest.Part.Builder part) {
+        return (long) PART_BYTES + part.getBatch().getBatch().getRecords().size();
+    }
+
+    void send() {
+        if (request.getPartsCount() > 0) {
+            var _ = cluster.call(RecoveryServiceGrpc.getImportBatchesMethod(), request.build());
+            request.clearParts();
+            requestBytes = 0;
+        }
+    }
+}
