@@ -39,11 +39,17 @@ final class DeletedLogCommands {
         return row;
     }
 
-    private static List<DeletedLog> find(Terminal terminal, Walnut walnut, String name, @Nullable Long id)
-            throws QuietExitException {
-        List<DeletedLog> found = walnut.listDeleted(name).stream()
-                .filter(log -> log.name().equals(name) && (id == null || id == log.id()))
+    /** Returns the deleted logs and topics of a name, oldest deletion first. */
+    private static List<DeletedLog> named(Walnut walnut, String name) {
+        return walnut.listDeleted(name).stream()
+                .filter(log -> log.name().equals(name))
                 .toList();
+    }
+
+    private static List<DeletedLog> select(Terminal terminal, List<DeletedLog> all, String name, @Nullable Long id)
+            throws QuietExitException {
+        List<DeletedLog> found =
+                all.stream().filter(log -> id == null || id == log.id()).toList();
         if (found.isEmpty()) {
             var missing = new BadInputException(
                     "no deleted log or topic '" + name + "'" + (id == null ? "" : " with the id " + id)
@@ -52,6 +58,28 @@ final class DeletedLogCommands {
             throw new QuietExitException(ExitCode.LOG_NOT_FOUND, missing);
         }
         return found;
+    }
+
+    /** Passes over empty logs, because clients often create a deleted log again, and the operator must remove that one first. */
+    static DeletedLog choose(List<DeletedLog> all) throws BadInputException {
+        List<DeletedLog> candidates =
+                all.stream().filter(log -> log.recordCount() > 0).toList();
+        if (candidates.isEmpty()) {
+            candidates = all.stream()
+                    .filter(log -> log.deleted().equals(all.getLast().deleted()))
+                    .toList();
+        }
+        if (candidates.size() > 1) {
+            throw new BadInputException("several deleted logs are called '"
+                    + all.getFirst().name() + "'; choose one with --id: " + describe(all));
+        }
+        return candidates.getFirst();
+    }
+
+    private static String describe(List<DeletedLog> logs) {
+        return logs.stream()
+                .map(log -> log.id() + " (" + log.recordCount() + " records, deleted at " + log.deleted() + ")")
+                .collect(Collectors.joining(", "));
     }
 
     @Command(
@@ -84,17 +112,8 @@ final class DeletedLogCommands {
 
         @Override
         protected void run(Walnut walnut) throws IOException {
-            List<DeletedLog> all = find(terminal, walnut, log, id);
-            List<DeletedLog> withRecords =
-                    all.stream().filter(each -> each.recordCount() > 0).toList();
-            if (withRecords.size() > 1) {
-                throw new BadInputException("several deleted logs are called '" + log + "'; choose one with --id: "
-                        + withRecords.stream()
-                                .map(each -> each.id() + " (" + each.recordCount() + " records, deleted at "
-                                        + each.deleted() + ")")
-                                .collect(Collectors.joining(", ")));
-            }
-            DeletedLog chosen = withRecords.isEmpty() ? all.getLast() : withRecords.getFirst();
+            List<DeletedLog> all = named(walnut, log);
+            DeletedLog chosen = choose(select(terminal, all, log, id));
             String name = as == null ? log : as;
             try {
                 report(name, walnut.undelete(chosen, name, keepExpired));
@@ -103,6 +122,14 @@ final class DeletedLogCommands {
                         .println(Printable.of("walnut: " + e.getMessage()
                                 + "; choose another name with --as, or first remove the log that has it"));
                 throw new QuietExitException(ExitCode.of(e), e);
+            }
+            List<DeletedLog> others =
+                    all.stream().filter(each -> each.id() != chosen.id()).toList();
+            if (!others.isEmpty()) {
+                terminal.err()
+                        .println(Printable.of("walnut: brought back the id " + describe(List.of(chosen))
+                                + ". Other deleted logs are called '" + log + "' too, and --id chooses one: "
+                                + describe(others)));
             }
             Map<String, @Nullable Object> row = row(chosen);
             row.put("name", name);
@@ -144,7 +171,7 @@ final class DeletedLogCommands {
 
         @Override
         protected void run(Walnut walnut) throws IOException {
-            List<DeletedLog> all = find(terminal, walnut, log, id);
+            List<DeletedLog> all = select(terminal, named(walnut, log), log, id);
             all.forEach(walnut::purge);
             client.output.print(
                     terminal,

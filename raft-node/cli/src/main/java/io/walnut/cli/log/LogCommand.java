@@ -10,11 +10,13 @@ import io.walnut.client.PartitionedLog;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.client.WebHookSettings;
+import io.walnut.text.Printable;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -418,6 +420,7 @@ public final class LogCommand implements Runnable {
         @Override
         protected void run(Walnut walnut) throws IOException {
             KafkaLogs.protectGroups(client.spec, log, force);
+            OptionalLong id = DeletionReport.idOf(walnut, log, partitions);
             if (partitions) {
                 walnut.partitioned(log).delete();
             } else if (force) {
@@ -425,9 +428,9 @@ public final class LogCommand implements Runnable {
             } else {
                 walnut.delete(log);
             }
-            Map<String, @Nullable Object> removed = new LinkedHashMap<>();
-            removed.put("removed", log);
-            client.output.print(terminal, removed);
+            DeletionReport report = DeletionReport.after(walnut, log, id);
+            client.output.print(terminal, report.fields());
+            terminal.err().println(Printable.of("walnut: " + report.advice()));
         }
     }
 }

@@ -411,6 +411,19 @@ class EffectPermissionsTest {
     }
 
     @Test
+    void aReadMentionsOnlyADeletionThatItsCallerCouldList() throws Exception {
+        admin.java.partitioned("bonuses").create(2, LogSettings.KEEP_ALL);
+        admin.command("acl add user all --topic bonuses");
+        admin.command("acl add user all --topic bonuses/1 --deny");
+        delete("bonuses");
+
+        assertThatThrownBy(() -> admin.java.describe("bonuses/0")).hasMessageContaining("walnut log undelete bonuses'");
+        assertThatThrownBy(() -> user.java.describe("bonuses"))
+                .isInstanceOf(WalnutException.LogNotFound.class)
+                .hasMessageNotContaining("delete");
+    }
+
+    @Test
     void aDenialOfOnePartitionOutlivesTheDeletionOfItsTopic() throws Exception {
         admin.java.partitioned("salaries").create(2, LogSettings.KEEP_ALL);
         admin.command("acl add user all --topic salaries");

@@ -348,9 +348,20 @@ public abstract sealed class ServiceException extends Exception {
         return of(Code.LOG_NOT_FOUND, "there is no log '" + log + "'");
     }
 
+    /** For a log that can be brought back. {@code deleted} is its name, or that of the topic with which it was deleted. */
+    public static ServiceException recoverable(String log, String deleted) {
+        return of(
+                Code.LOG_NOT_FOUND,
+                "there is no log '" + log + "'; it was deleted, and 'walnut log undelete " + deleted
+                        + "' brings it back");
+    }
+
     /** For a log that is gone, even if another one now has its name. */
     public static ServiceException deleted(String log) {
-        return of(Code.LOG_NOT_FOUND, "log '" + log + "' was deleted while it was being read");
+        return of(
+                Code.LOG_NOT_FOUND,
+                "log '" + log
+                        + "' was deleted while it was being read; 'walnut log undelete' brings it back unless the deletion is final");
     }
 
     public static ServiceException beyondEnd(String log, long offset, long startOffset, long endOffset) {

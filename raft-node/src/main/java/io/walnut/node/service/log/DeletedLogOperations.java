@@ -68,7 +68,7 @@ public final class DeletedLogOperations {
             return replica
                     .deletedLogs()
                     .recoverableUpTo(Long.MAX_VALUE)
-                    .filter(log -> log.id() > afterId && log.name().startsWith(prefix) && maySee(call, log))
+                    .filter(log -> log.id() > afterId && log.name().startsWith(prefix) && maySee(replica, call, log))
                     .collect(Comparators.least(limit, Comparator.comparingLong(RecoverableLog::id)))
                     .stream()
                     .map(log -> new Kept(log, log.deletedMs() + leader.keepDeletedMs(log.hasArchived())))
@@ -76,15 +76,15 @@ public final class DeletedLogOperations {
         });
     }
 
-    private boolean maySee(CallContext call, RecoverableLog log) {
-        CallContext before = asItWas(call, log);
+    static boolean maySee(LogReplica replica, CallContext call, RecoverableLog log) {
+        CallContext before = asItWas(replica, call, log);
         LogSeries series = series(log);
         return IntStream.range(0, Math.max(1, series.count()))
                 .allMatch(number -> before.may(ServiceOperation.DESCRIBE, series.logName(number)));
     }
 
     /** Other logs may have taken the names since the deletion, so they must not decide whether a rule for a topic applies. */
-    private CallContext asItWas(CallContext call, RecoverableLog log) {
+    private static CallContext asItWas(LogReplica replica, CallContext call, RecoverableLog log) {
         return call.assumingPartitions(replica.deletedLogs().wasInTopic(log.id()));
     }
 
@@ -174,7 +174,7 @@ public final class DeletedLogOperations {
             catchUp(call, name);
             RecoverableLog log = find(name, logId).orElse(null);
             if (log != null) {
-                LogCatalog.authorize(asItWas(call, log), ServiceOperation.PURGE, series(log), 0);
+                LogCatalog.authorize(asItWas(replica, call, log), ServiceOperation.PURGE, series(log), 0);
                 // The time keeps the command from purging a later deletion of this log.
                 LogInfo _ = wait.forChange(call, leader.change(new Command.Purge(log.deletedMs(), List.of(logId))));
             }

@@ -115,7 +115,17 @@ public final class LogLookup {
 
     ServiceException notFound(CallContext call, String name) {
         int partitions = call.may(ServiceOperation.DESCRIBE, name + "/0") ? names.partitions(name) : 0;
-        return partitions > 0 ? new ServiceException.IsTopic(name, partitions) : ServiceException.notFound(name);
+        return partitions > 0 ? new ServiceException.IsTopic(name, partitions) : missing(call, name);
+    }
+
+    /** Returns the error for a name that is not in use. It mentions a deleted log only to a caller that could list that log. */
+    public ServiceException missing(CallContext call, String name) {
+        return replica.deletedLogs()
+                .recoverableAs(name)
+                .filter(log -> DeletedLogOperations.maySee(replica, call, log))
+                .findFirst()
+                .map(log -> ServiceException.recoverable(name, log.name()))
+                .orElseGet(() -> ServiceException.notFound(name));
     }
 
     /** Returns the log or the partitions that a name stands for. */
@@ -127,7 +137,7 @@ public final class LogLookup {
             catchUp(call, "does not know log '" + name.name() + "'");
             found = resolveLocally(name);
         }
-        return found.orElseThrow(() -> ServiceException.notFound(name.name()));
+        return found.orElseThrow(() -> missing(call, name.name()));
     }
 
     /** Returns the log or the partitions that are to be changed, if this node is the leader. */
