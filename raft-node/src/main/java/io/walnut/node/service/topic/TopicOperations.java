@@ -138,7 +138,7 @@ public final class TopicOperations {
                 lookup.catchUp(call, "does not know log '" + name + "'");
                 found = applied.get();
             }
-            return found.orElseThrow(() -> ServiceException.notFound(name));
+            return found.orElseThrow(() -> lookup.missing(call, name));
         });
     }
 
