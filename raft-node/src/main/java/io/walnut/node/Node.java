@@ -179,6 +179,7 @@ public final class Node implements AutoCloseable {
                     service.lag().monitor()::latest, service.catalog().names()::topicOrLog);
             var activity =
                     new Activity(poll, new TimelineRecorder(config.nodeId(), cluster, poll, metrics.load, lagHistory));
+            logs.replica().addListener(activity.recorder().listener());
             // A client of its own, so that backups share no connections or retry budget with readers.
             ObjectStore packsForBackups = embedded || config.tierStore().isEmpty()
                     ? null

@@ -12,9 +12,11 @@ import io.walnut.node.status.ReportJson;
 import io.walnut.node.status.StatusPoll;
 import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
+import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -27,6 +29,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,6 +51,7 @@ public final class TimelineRecorder implements AutoCloseable {
     private final StatusPoll poll;
     private final Load load;
     private final LagHistory lag;
+    private final RecentDeletions deletions = new RecentDeletions(InstantSource.system());
     private final ExecutorService thread = Executors.newSingleThreadExecutor(
             Thread.ofPlatform().daemon().name("timeline").factory());
     private volatile Timeline timeline = Timeline.EMPTY;
@@ -76,6 +80,11 @@ public final class TimelineRecorder implements AutoCloseable {
                 .repeat(Environment.system(), thread, Duration.ofSeconds(1), () -> INTERVAL);
     }
 
+    /** Returns the listener through which the state reports deletions. */
+    public LogStateMachine.Listener listener() {
+        return deletions;
+    }
+
     /** Checks no permissions. */
     public Timeline timeline() {
         return timeline;
@@ -96,9 +105,11 @@ public final class TimelineRecorder implements AutoCloseable {
             previous = now;
             lag.record(now.timeMs());
             if (before != null) {
+                List<Timeline.Event> events = Stream.concat(deletions.take().stream(), now.eventsSince(before).stream())
+                        .sorted(Comparator.comparingLong(Timeline.Event::timeMs))
+                        .toList();
                 timeline = timeline.plus(
-                        new Timeline(now.eventsSince(before), List.of(now.sampleSince(before, round.load()))),
-                        now.timeMs());
+                        new Timeline(events, List.of(now.sampleSince(before, round.load()))), now.timeMs());
             }
             // From the second observation on, the other members have seen what this node missed.
             if (before != null && requestsLeft > 0) {
@@ -117,6 +128,7 @@ public final class TimelineRecorder implements AutoCloseable {
         Optional<ClusterStatus> leader =
                 view.leader().filter(_ -> Questions.whyNoLeader(view).ok());
         String leaderId = leader.map(ClusterStatus::nodeId).orElse("");
+        leader.ifPresent(status -> deletions.noteCommitted(status.commitIndex()));
         Map<String, Observation.Member> members = new TreeMap<>();
         for (ClusterOperations.MemberEntry member : cluster.members()) {
             ClusterStatus status = view.answers().get(member.id());

@@ -6,7 +6,11 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.walnut.node.lag.LagReading;
 import io.walnut.node.lag.LagReport;
 import io.walnut.node.metrics.Load;
+import io.walnut.node.status.ReportJson;
+import io.walnut.wal.logs.NameChange;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -111,5 +115,43 @@ class TimelineTest {
 
     private static LagReading reading(String log, String cursor, long records) {
         return new LagReading(log, cursor, 0, records, 0, 0, null);
+    }
+
+    @Test
+    void deletionsAreListedWithinLimitsAndOnlyAdminsSeeTheirNames() {
+        var deletions = new RecentDeletions(InstantSource.fixed(Instant.ofEpochMilli(9)));
+        deletions.nameChanged(new NameChange(1, NameChange.Kind.DELETED, "replayed", 0));
+        deletions.noteCommitted(5);
+        deletions.noteCommitted(50);
+        deletions.nameChanged(new NameChange(5, NameChange.Kind.DELETED, "replayed", 0));
+        deletions.nameChanged(new NameChange(6, NameChange.Kind.DELETED, "orders", 3));
+        deletions.nameChanged(new NameChange(7, NameChange.Kind.UNDELETED, "orders", 3));
+        deletions.nameChanged(new NameChange(8, NameChange.Kind.DELETED_FOR_GOOD, "salaries", 0));
+        var timeline = new Timeline(deletions.take(), List.of());
+        assertThat(timeline.events())
+                .extracting(Timeline.Event::fullText)
+                .containsExactly(
+                        "A topic was deleted: orders",
+                        "A topic was undeleted: orders",
+                        "A log was deleted for good: salaries");
+        assertThat(timeline.withoutNames(true).toString()).doesNotContain("orders", "salaries");
+
+        var elected = new Timeline.Event(1, "elected", "n1", "elected");
+        timeline = new Timeline(List.of(elected), List.of());
+        for (int round = 0; round < Timeline.MAX_EVENTS; round++) {
+            IntStream.range(0, RecentDeletions.MAX_LISTED + 2)
+                    .forEach(_ -> deletions.nameChanged(new NameChange(9, NameChange.Kind.DELETED, "brief", 0)));
+            timeline = timeline.plus(new Timeline(deletions.take(), List.of()), 9);
+        }
+        assertThat(timeline.events()).hasSize(1 + Timeline.MAX_DELETIONS).startsWith(elected);
+        assertThat(timeline.events().getLast().text()).endsWith("2 more times");
+    }
+
+    @Test
+    void anEventOfAnOlderMemberNamesNoLog() throws Exception {
+        assertThat(ReportJson.MAPPER.readValue(
+                        "{\"time_ms\": 1, \"kind\": \"started\", \"node\": \"n1\", \"text\": \"up\"}",
+                        Timeline.Event.class))
+                .isEqualTo(new Timeline.Event(1, "started", "n1", "up"));
     }
 }

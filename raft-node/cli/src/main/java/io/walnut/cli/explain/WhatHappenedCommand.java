@@ -69,7 +69,7 @@ final class WhatHappenedCommand extends ClientCommand implements PrintingCommand
         terminal.print("The timeline covers the last " + span(nowMs - fromMs) + ", and has " + elections
                 + (elections == 1 ? " election." : " elections."));
         for (Timeline.Event event : timeline.events()) {
-            terminal.print("  " + when(event.timeMs(), nowMs) + "  " + event.text());
+            terminal.print("  " + when(event.timeMs(), nowMs) + "  " + event.fullText());
         }
         Optional<Timeline.Sample> peak = timeline.samples().stream()
                 .max(Comparator.comparingLong(WhatHappenedCommand::appended))

@@ -23,8 +23,8 @@ export function showOverview(history, alarms, may) {
   showActivity(history, may.metrics);
   showLatency(history, may.metrics);
   show($('events'), history.timeline.events.toReversed().map(event =>
-    h('li', {'class': LEVELS[event.kind], 'data-key': `${event.time_ms} ${event.text}`}, h('time', {}, clock(event.time_ms)), ' ',
-      h('span', {}, event.text, ' ', h('span', {class: 'muted'}, `(${span(cluster.time_ms - event.time_ms)} ago)`)))));
+    h('li', {'class': LEVELS[event.kind], 'data-key': `${event.time_ms} ${event.text} ${event.log}`}, h('time', {}, clock(event.time_ms)), ' ',
+      h('span', {}, event.text, event.log ? `: ${event.log} ` : ' ', h('span', {class: 'muted'}, `(${span(cluster.time_ms - event.time_ms)} ago)`)))));
 }
 
 function alarmRow(alarm, cluster) {
