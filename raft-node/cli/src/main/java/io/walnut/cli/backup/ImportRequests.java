@@ -2,6 +2,7 @@ package io.walnut.cli.backup;
 
 import io.walnut.node.grpc.admin.ClusterCalls;
 import io.walnut.protocol.admin.v1.ImportBatchesRequest;
+import io.walnut.protocol.admin.v1.ImportBatchesRequest.Part;
 import io.walnut.protocol.admin.v1.RecoveryServiceGrpc;
 import io.walnut.protocol.admin.v1.RestoreTarget;
 import java.util.List;
@@ -13,8 +14,6 @@ final class ImportRequests {
     /** Somewhat less than the largest message that a node accepts. */
     private static final int MAX_BYTES = 16 << 20;
 
-    private static final int PART_BYTES = 64;
-
     private final ClusterCalls cluster;
     private final ImportBatchesRequest.Builder request;
     private long requestBytes;
@@ -25,21 +24,18 @@ final class ImportRequests {
     }
 
     /** Adds parts that should share a request. */
-    void add(List<ImportBatchesRequest.Part.Builder> parts) {
-        if (requestBytes + parts.stream().mapToLong(ImportRequests::bytes).sum() > USUAL_BYTES) {
+    void add(List<Part.Builder> builders) {
+        List<Part> parts = builders.stream().map(Part.Builder::build).toList();
+        if (requestBytes + parts.stream().mapToLong(Part::getSerializedSize).sum() > USUAL_BYTES) {
             send();
         }
         for (var part : parts) {
-            if (requestBytes + bytes(part) > MAX_BYTES) {
+            if (requestBytes + part.getSerializedSize() > MAX_BYTES) {
                 send();
             }
             request.addParts(part);
-            requestBytes += bytes(part);
+            requestBytes += part.getSerializedSize();
         }
-    }
-
-    private static long bytes(ImportBatchesRequest.Part.Builder part) {
-        return (long) PART_BYTES + part.getBatch().getBatch().getRecords().size();
     }
 
     void send() {
