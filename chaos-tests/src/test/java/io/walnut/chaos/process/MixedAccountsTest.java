@@ -135,7 +135,8 @@ class MixedAccountsTest {
                 walnut.partitioned("bank")
                         .appendAll(
                                 AppendCondition.keyUnchanged(
-                                        seen.getFirst().version(), seen.getLast().version()),
+                                        seen.getFirst().version(),
+                                        seen.getLast().version()),
                                 List.of(
                                         Record.of(from, ("from-" + n).getBytes(UTF_8)),
                                         Record.of(to, ("to-" + n).getBytes(UTF_8))));

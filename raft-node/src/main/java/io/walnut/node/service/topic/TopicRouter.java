@@ -111,7 +111,7 @@ public final class TopicRouter {
         List<Appended> appended = rerouting(() -> appendParts(call, partition(call, batch)));
         if (size > 0 && replica.topics().partitions(batch.log()) != size) {
             try { // the records may be in their keys' former partitions, and the caller's next ones must not overtake
-                  // them
+                // them
                 catalog.addBoundary(call, lookup.resolveAtLeader(call, TopicName.of(batch.log())));
             } catch (ServiceException e) {
                 // The records are stored, and an error would make the caller append them again.
