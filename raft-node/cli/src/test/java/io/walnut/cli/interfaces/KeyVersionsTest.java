@@ -339,6 +339,19 @@ class KeyVersionsTest {
     }
 
     @Test
+    void aDeletedPartitionLeavesNoGapAfterATrimmedRecord() {
+        walnut.partitioned("shrunk").create(2, INDEXED);
+        walnut.append("shrunk/0", put("k", "e1"));
+        walnut.trim("shrunk/0", 1);
+        walnut.append("shrunk/1", put("k", "e2"));
+        walnut.forceDelete("shrunk/1");
+        walnut.append("shrunk/0", put("k", "e3"));
+
+        assertThatThrownBy(() -> walnut.history("shrunk", KEY).readAfter("shrunk/0", 0).next())
+                .isInstanceOf(WalnutException.OffsetTrimmed.class);
+    }
+
+    @Test
     void anUndeletedPartitionBringsTheWholeHistoryBack() {
         walnut.partitioned("back").create(2, INDEXED);
         walnut.append("back/0", put("k", "e1"));

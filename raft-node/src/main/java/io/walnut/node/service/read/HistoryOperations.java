@@ -157,6 +157,14 @@ public final class HistoryOperations {
             trimmed |= log.startOffset() > logs.get(number).startOffset();
         }
         List<TopicRouter.Found> records = page.records();
+        if (start instanceof HistoryQuery.Start.After(String name, long offset)
+                && series.count() > 0
+                && replica.keys().metadata(series.firstLogId()).deletedEnd() > 0) {
+            LogInfo own = after.get(partition(series, logs, name));
+            if (offset < own.startOffset()) { // a deleted partition may have had the next record
+                throw ServiceException.trimmed(name, offset, own.startOffset(), own.endOffset());
+            }
+        }
         if (logs.size() > 1) {
             requireNoGap(keys.topics.topic(series), after, history, start, query.key());
             if (trimmed && !continues) { // the page may have older records than one that the trim has removed
