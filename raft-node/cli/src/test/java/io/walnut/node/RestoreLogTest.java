@@ -458,6 +458,20 @@ class RestoreLogTest {
     }
 
     @Test
+    void aCopyOfNumberedLogsRefusesAGetThatMayReturnAnOlderValue() throws Exception {
+        for (int number = 0; number < 2; number++) {
+            walnut.createLog("numbered/" + number, LogSettings.KEEP_ALL.withIndexKeys(true));
+            walnut.append("numbered/" + number, keyed("k"));
+        }
+        walnut.trim("numbered/1", 1);
+        backUp();
+        restore(0, "numbered", "numbered-copy");
+
+        assertThatThrownBy(() -> walnut.get("numbered-copy", "k".getBytes(UTF_8)))
+                .isInstanceOf(WalnutException.Refused.class);
+    }
+
+    @Test
     void aCopyKeepsTheOrderOfAKeyWithinOneEntry() throws Exception {
         walnut.partitioned("events").create(3, LogSettings.KEEP_ALL.withIndexKeys(true));
         walnut.partitioned("prices").create(3, LogSettings.KEEP_ALL.withCompactByKey(true));

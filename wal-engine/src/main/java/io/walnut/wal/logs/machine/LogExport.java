@@ -38,7 +38,7 @@ public record LogExport(LogStateMachine state) {
         LogState source = Objects.requireNonNull(state.byId.get(logId));
         var copy = new LogState(source.id, LogsByName.bytes(source.name()), 0);
         copy.restore(source.startOffset(), source.endOffset(), 0);
-        copy.adopt(source, state.rewinds()::visible);
+        copy.adopt(source, state.rewinds()::visible, 1);
         copy.setKeyScopes(source.keyScopes().isEmpty() ? List.of(source.id) : source.keyScopes());
         // The copy may get a former name, now or later, and does not know that it had one. See ReturnedLogs.
         boolean wasRenamed = !source.originalName().isEmpty();

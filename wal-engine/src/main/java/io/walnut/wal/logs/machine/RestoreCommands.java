@@ -103,7 +103,8 @@ record RestoreCommands(LogStateMachine state) {
                         state.byName.remove(log);
                         log.adopt(
                                 sources.get(number),
-                                timeMs -> Math.clamp(state.storedTime(timeMs), 0, state.lastTimestampMs()));
+                                timeMs -> Math.clamp(state.storedTime(timeMs), 0, state.lastTimestampMs()),
+                                state.begunLsn());
                         log.limitTo(state.version());
                         if (state.version() >= StateVersion.RETURNED_LOCKS) {
                             QueueCommands.excuseLocks(log);
