@@ -193,7 +193,7 @@ class KeyVersionsTest {
 
         assertThatThrownBy(() -> walnut.appendAll(List.of(transfer.onlyIf(AppendCondition.keyUnchanged(ann, bob)))))
                 .isInstanceOf(WalnutException.KeyMismatch.class)
-                .hasMessageContaining("condition 2");
+                .hasMessageContaining("version 2 in the append");
         assertThat(walnut.get("bank", "ann".getBytes(UTF_8))).isEmpty();
 
         var once = AppendCondition.keyUnchanged(ann, version("bank", "bob")).withIdempotencyKey("t-1");

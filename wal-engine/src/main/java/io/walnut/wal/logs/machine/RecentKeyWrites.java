@@ -87,9 +87,9 @@ final class RecentKeyWrites {
         }
         return log.notAppended(
                 Reason.KEY_MISMATCH,
-                (versions.keys().size() == 1 ? "the key" : "the key of condition " + (versions.failed() + 1))
-                        + " is " + describe(versions.foundOffset())
-                        + ", and no longer has the version that the append to '" + log.name() + "' names",
+                (versions.keys().size() == 1 ? "the version" : "version " + (versions.failed() + 1))
+                        + " in the append to '" + log.name()
+                        + "' does not hold: its key has changed, or it is from another log or from before an undelete",
                 versions.foundOffset());
     }
 
