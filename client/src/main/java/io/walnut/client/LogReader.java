@@ -126,6 +126,9 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
             records.add(record);
             bytes += record.record().contentBytes();
             if (records.size() == maxRecords || bytes >= maxBytes) {
+                if (isAtEnd()) { // no later call passes the remaining offsets
+                    nextOffset = fetcher.nextOffset();
+                }
                 return;
             }
         }

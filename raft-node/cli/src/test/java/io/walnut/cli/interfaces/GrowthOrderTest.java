@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -137,6 +138,23 @@ class GrowthOrderTest {
             }
             assertRounds(take(tail, 3 * KEYS), 3);
         }
+    }
+
+    @Test
+    void aFilteredReadGoesOnIfItsLastMatchBeforeAGrowthFillsABatch() {
+        PartitionedLog topic = create("filtered", 2);
+        byte[] key = "x".getBytes(UTF_8);
+        List<Record> before = new ArrayList<>(Collections.nCopies(256, Record.of(key, "0".getBytes(UTF_8))));
+        walnut.append("filtered/0", before.getFirst());
+        before.add(Record.of("other".getBytes(UTF_8), new byte[0]));
+        walnut.append("filtered/1", before.toArray(Record[]::new));
+        topic.grow(3);
+        walnut.append("filtered/2", Record.of(key, "1".getBytes(UTF_8)));
+        walnut.append("filtered/0", Record.of(key, "1".getBytes(UTF_8)));
+
+        assertThat(readAll(topic.read(topic.offsets(OffsetSelector.START), each -> each.keyPrefix(key))))
+                .hasSize(259)
+                .isSorted();
     }
 
     @Test
