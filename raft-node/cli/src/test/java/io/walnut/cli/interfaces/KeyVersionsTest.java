@@ -347,8 +347,27 @@ class KeyVersionsTest {
         walnut.forceDelete("shrunk/1");
         walnut.append("shrunk/0", put("k", "e3"));
 
-        assertThatThrownBy(() -> walnut.history("shrunk", KEY).readAfter("shrunk/0", 0).next())
+        assertThatThrownBy(() ->
+                        walnut.history("shrunk", KEY).readAfter("shrunk/0", 0).next())
                 .isInstanceOf(WalnutException.OffsetTrimmed.class);
+    }
+
+    @Test
+    void aReaderOfAHistoryNoticesAPartitionThatHasComeAndGone() {
+        walnut.partitioned("gone").create(1, INDEXED);
+        walnut.append("gone/0", put("k", "e1"));
+        var reader = walnut.history("gone", KEY).read();
+        assertThat(values(reader)).containsExactly("e1");
+        walnut.partitioned("gone").grow(2);
+        walnut.append("gone/1", put("k", "e2"));
+        walnut.forceDelete("gone/1");
+        walnut.append("gone/0", put("k", "e3"));
+
+        assertThatThrownBy(() -> reader.poll(Duration.ofSeconds(5))).isInstanceOf(WalnutException.OffsetTrimmed.class);
+        var again = walnut.history("gone", KEY).read();
+        assertThat(values(again)).containsExactly("e3");
+        walnut.append("gone/0", put("k", "e4"));
+        assertThat(again.poll(Duration.ofSeconds(30))).isNotNull();
     }
 
     @Test

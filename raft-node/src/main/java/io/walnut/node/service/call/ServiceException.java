@@ -382,6 +382,16 @@ public abstract sealed class ServiceException extends Exception {
                 endOffset);
     }
 
+    /** For a reader that continues a history. */
+    public static ServiceException partitionDeleted(String topic, LogInfo first) {
+        return new OutOfRange(
+                Code.OFFSET_TRIMMED,
+                "a partition of '" + topic
+                        + "' has been deleted, and may have had the next record of the key; read the history from its start",
+                first.startOffset(),
+                first.endOffset());
+    }
+
     public static ServiceException rejected(Result.Rejection rejection) {
         return new Rejected(rejection, 0, false);
     }

@@ -12,15 +12,21 @@ import java.util.stream.Stream;
  *
  * @param newestLogId the highest id of its logs. It changes if any of them is replaced by another log of the same name
  * @param offsets by the numbers of the partitions
+ * @param generation for a history in a topic that has lost a partition, the generation of its keys, which ends the text. Otherwise 0
  */
-public record TopicPosition(long newestLogId, List<Long> offsets) {
+public record TopicPosition(long newestLogId, List<Long> offsets, long generation) {
     /** A position has an offset for each partition, and must fit into a URL or a header. */
     public static final int MAX_PARTITIONS = 1_000;
 
-    private static final Pattern TEXT = Pattern.compile("([0-9]{1,18}):([0-9]{1,18}(?:,[0-9]{1,18})*+)");
+    private static final Pattern TEXT =
+            Pattern.compile("([0-9]{1,18}):([0-9]{1,18}(?:,[0-9]{1,18})*+)(?::([0-9]{1,18}))?");
 
     public TopicPosition {
         offsets = List.copyOf(offsets);
+    }
+
+    public TopicPosition(long newestLogId, List<Long> offsets) {
+        this(newestLogId, offsets, 0);
     }
 
     public static TopicPosition of(List<LogOffset> offsets) {
@@ -36,12 +42,14 @@ public record TopicPosition(long newestLogId, List<Long> offsets) {
                         Long.parseLong(parts.group(1)),
                         Stream.of(parts.group(2).split(",", -1))
                                 .map(Long::valueOf)
-                                .toList()))
+                                .toList(),
+                        parts.group(3) == null ? 0 : Long.parseLong(parts.group(3))))
                 : Optional.empty();
     }
 
     @Override
     public String toString() {
-        return newestLogId + ":" + offsets.stream().map(String::valueOf).collect(Collectors.joining(","));
+        return newestLogId + ":" + offsets.stream().map(String::valueOf).collect(Collectors.joining(","))
+                + (generation == 0 ? "" : ":" + generation);
     }
 }

@@ -22,6 +22,7 @@ import io.walnut.node.service.topic.TopicOperations;
 import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.node.task.Environment;
 import io.walnut.text.Printable;
+import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
@@ -123,6 +124,7 @@ public final class HistoryOperations {
         List<Long> resumed = start instanceof HistoryQuery.Start.Resume(TopicPosition position)
                 ? resume(call, series, position, query)
                 : List.of();
+        long generation = generationAfterLoss(series);
         KeyVersions.Start begun = keys.versions.start(series);
         long deadlineNanos = wait.lookupDeadlineNanos(call);
         Map<Long, Long> firstLook =
@@ -157,13 +159,8 @@ public final class HistoryOperations {
             trimmed |= log.startOffset() > logs.get(number).startOffset();
         }
         List<TopicRouter.Found> records = page.records();
-        if (start instanceof HistoryQuery.Start.After(String name, long offset)
-                && series.count() > 0
-                && replica.keys().metadata(series.firstLogId()).deletedEnd() > 0) {
-            LogInfo own = after.get(partition(series, logs, name));
-            if (offset < own.startOffset()) { // a deleted partition may have had the next record
-                throw ServiceException.trimmed(name, offset, own.startOffset(), own.endOffset());
-            }
+        if (continues && mayHaveLostNext(series, after, start)) {
+            throw ServiceException.partitionDeleted(series.name(), after.getFirst());
         }
         if (logs.size() > 1) {
             requireNoGap(keys.topics.topic(series), after, history, start, query.key());
@@ -176,7 +173,27 @@ public final class HistoryOperations {
         }
         boolean reachesNewest = query.newestFirst() ? start instanceof HistoryQuery.Start.Edge : page.atEnd();
         List<Long> shown = query.newestFirst() ? from : page.position().offsets();
-        return page.with(records, reachesNewest ? version(series, begun, query.key(), shown, deadlineNanos) : "");
+        return page.with(
+                records, generation, reachesNewest ? version(series, begun, query.key(), shown, deadlineNanos) : "");
+    }
+
+    /** Returns the generation of the keys of a topic that has lost a partition with records, and otherwise 0. */
+    private long generationAfterLoss(LogSeries series) {
+        KeyMetadata known = replica.keys().metadata(series.firstLogId());
+        return series.count() > 0 && known.deletedEnd() > 0 ? known.generation() : 0;
+    }
+
+    /** Returns whether a deleted partition may have had the record with which a reader continues. */
+    private boolean mayHaveLostNext(LogSeries series, List<LogInfo> logs, HistoryQuery.Start start)
+            throws ServiceException {
+        long generation = generationAfterLoss(series);
+        return switch (start) {
+            case HistoryQuery.Start.Resume(TopicPosition position) -> generation > position.generation();
+            case HistoryQuery.Start.After(String log, long offset) ->
+                generation > 0
+                        && offset < logs.get(partition(series, logs, log)).startOffset();
+            default -> false;
+        };
     }
 
     /** Throws in the cases in which no mark shows whether records are missing between those of two partitions. */

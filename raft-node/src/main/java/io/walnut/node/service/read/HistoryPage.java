@@ -15,7 +15,8 @@ import java.util.List;
  */
 public record HistoryPage(
         List<TopicRouter.Found> records, TopicPosition position, boolean atEnd, boolean sealed, String version) {
-    HistoryPage with(List<TopicRouter.Found> kept, String keyVersion) {
-        return new HistoryPage(kept, position, atEnd, sealed, keyVersion);
+    HistoryPage with(List<TopicRouter.Found> kept, long generation, String keyVersion) {
+        var next = new TopicPosition(position.newestLogId(), position.offsets(), generation);
+        return new HistoryPage(kept, next, atEnd, sealed, keyVersion);
     }
 }
