@@ -63,7 +63,7 @@ final class HistoryScan {
                 // An abort may have removed the batch at that offset meanwhile.
                 BatchLocation batch = replica.firstStored(log, end).orElse(null);
                 if (batch != null) {
-                    KeyMerger.Head first = KeyMerger.rank(parts.size(), batch);
+                    KeyMerger.Head first = KeyMerger.earliestIn(parts.size(), batch);
                     hidden = hidden == null || KeyMerger.isBefore(first, hidden) ? first : hidden;
                 }
             }

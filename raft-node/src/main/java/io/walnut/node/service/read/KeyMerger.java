@@ -55,6 +55,11 @@ final class KeyMerger {
         }
     }
 
+    /** Returns the earliest place that a record of a batch can have. */
+    static Head earliestIn(int partition, BatchLocation batch) {
+        return new Head(partition, new WriteOrder(batch.timestampMs(), batch.lsn(), false, batch.slot()));
+    }
+
     static boolean isBefore(Head one, Head other) {
         return OLDEST_FIRST.compare(one, other) < 0;
     }
