@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongConsumer;
 
 /** Decodes stored batches and verifies their checksums. */
 final class BatchCodec {
@@ -24,6 +25,11 @@ final class BatchCodec {
      * @throws WalnutException.ChecksumMismatch if they are not what their writer sent
      */
     static List<StoredRecord> decode(String log, StoredBatch stored) {
+        return decode(log, stored, offset -> {});
+    }
+
+    /** @param onRedundant gets the offsets of the copies of deletes that a consumer of the whole topic skips */
+    static List<StoredRecord> decode(String log, StoredBatch stored, LongConsumer onRedundant) {
         ByteString bytes = stored.getBatch().getRecords();
         int crc = crc32c(bytes);
         if (crc != stored.getBatch().getCrc32C()) {
@@ -49,6 +55,9 @@ final class BatchCodec {
         List<StoredRecord> records = new ArrayList<>(batch.getRecordsCount());
         long offset = stored.getBaseOffset();
         for (io.walnut.protocol.v1.Record record : batch.getRecordsList()) {
+            if (record.getRedundant() && record.getDelete()) {
+                onRedundant.accept(offset);
+            }
             records.add(new StoredRecord(offset++, timestamp, of(record)));
         }
         return records;

@@ -90,7 +90,7 @@ final class GroupProgress {
             TopicBoundaries boundaries, String log, long offset) {
         FindBoundariesResponse.Partition behind = null;
         long first = boundaries.numberAfter(log, offset);
-        boolean readsAll = names.contains(topicOf(log));
+        boolean readsAll = readsWholeTopicOf(log);
         for (FindBoundariesResponse.Partition other : boundaries.partitions().values()) {
             if (other.getNumbers(0) < first
                     && !other.getLog().equals(log)
@@ -100,6 +100,10 @@ final class GroupProgress {
             }
         }
         return behind;
+    }
+
+    boolean readsWholeTopicOf(String log) {
+        return names.contains(topicOf(log));
     }
 
     private static String topicOf(String log) {

@@ -66,7 +66,8 @@ final class LeasedLog {
     }
 
     private void follow() throws Exception {
-        try (LogReader tail = walnut.tail(name(), processor.cursor())) {
+        ReadOptions rest = ReadOptions.from(processor.cursor()).asPartOfTopic(() -> progress.readsWholeTopicOf(name()));
+        try (LogReader tail = walnut.tail(name(), rest)) {
             reader = tail;
             while (isWorking()) {
                 List<StoredRecord> records = new ArrayList<>();

@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.EnumSet;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +30,9 @@ public final class ReadOptions {
     final Set<Gap.Kind> skipped;
     final Consumer<Gap> onGap;
 
+    /** Asked only at a copy of a delete, which the reader skips if it gets the original from another partition. */
+    final BooleanSupplier readsWholeTopic;
+
     private ReadOptions(
             long from,
             long maxRecords,
@@ -36,7 +40,8 @@ public final class ReadOptions {
             Freshness freshness,
             RecordFilter filter,
             Set<Gap.Kind> skipped,
-            Consumer<Gap> onGap) {
+            Consumer<Gap> onGap,
+            BooleanSupplier readsWholeTopic) {
         this.from = from;
         this.maxRecords = maxRecords;
         this.endpoint = endpoint;
@@ -44,6 +49,7 @@ public final class ReadOptions {
         this.filter = filter;
         this.skipped = skipped;
         this.onGap = onGap;
+        this.readsWholeTopic = readsWholeTopic;
     }
 
     /**
@@ -62,7 +68,8 @@ public final class ReadOptions {
                 Freshness.getDefaultInstance(),
                 RecordFilter.getDefaultInstance(),
                 EnumSet.of(Gap.Kind.COMPACTED),
-                gap -> {});
+                gap -> {},
+                () -> false);
     }
 
     /**
@@ -74,7 +81,7 @@ public final class ReadOptions {
         if (records < 1) {
             throw new IllegalArgumentException("max is " + records + "; expected 1 or more");
         }
-        return new ReadOptions(from, records, endpoint, freshness, filter, skipped, onGap);
+        return new ReadOptions(from, records, endpoint, freshness, filter, skipped, onGap, readsWholeTopic);
     }
 
     /**
@@ -86,7 +93,8 @@ public final class ReadOptions {
      * @throws IllegalArgumentException if the address is malformed
      */
     public ReadOptions at(String node) {
-        return new ReadOptions(from, maxRecords, Endpoints.parseOne(node), freshness, filter, skipped, onGap);
+        return new ReadOptions(
+                from, maxRecords, Endpoints.parseOne(node), freshness, filter, skipped, onGap, readsWholeTopic);
     }
 
     /**
@@ -142,7 +150,7 @@ public final class ReadOptions {
      * @param listener called in the thread that takes records, before that gets the first record after the gap
      */
     public ReadOptions onGap(Consumer<Gap> listener) {
-        return new ReadOptions(from, maxRecords, endpoint, freshness, filter, skipped, listener);
+        return new ReadOptions(from, maxRecords, endpoint, freshness, filter, skipped, listener, readsWholeTopic);
     }
 
     /** Skips records that were trimmed, instead of failing with {@link WalnutException.OffsetTrimmed}. */
@@ -158,21 +166,25 @@ public final class ReadOptions {
     /** Returns the options for the rest of a read that has delivered some records. */
     ReadOptions resumedAt(long offset, long delivered) {
         long left = maxRecords == Long.MAX_VALUE ? maxRecords : maxRecords - delivered;
-        return new ReadOptions(offset, left, endpoint, freshness, filter, skipped, onGap);
+        return new ReadOptions(offset, left, endpoint, freshness, filter, skipped, onGap, readsWholeTopic);
+    }
+
+    ReadOptions asPartOfTopic(BooleanSupplier isWhole) {
+        return new ReadOptions(from, maxRecords, endpoint, freshness, filter, skipped, onGap, isWhole);
     }
 
     private ReadOptions with(Freshness.Builder changed) {
-        return new ReadOptions(from, maxRecords, endpoint, changed.build(), filter, skipped, onGap);
+        return new ReadOptions(from, maxRecords, endpoint, changed.build(), filter, skipped, onGap, readsWholeTopic);
     }
 
     private ReadOptions with(RecordFilter.Builder changed) {
-        return new ReadOptions(from, maxRecords, endpoint, freshness, changed.build(), skipped, onGap);
+        return new ReadOptions(from, maxRecords, endpoint, freshness, changed.build(), skipped, onGap, readsWholeTopic);
     }
 
     private ReadOptions with(Gap.Kind kind) {
         Set<Gap.Kind> kinds = EnumSet.copyOf(skipped);
         kinds.add(kind);
-        return new ReadOptions(from, maxRecords, endpoint, freshness, filter, kinds, onGap);
+        return new ReadOptions(from, maxRecords, endpoint, freshness, filter, kinds, onGap, readsWholeTopic);
     }
 
     /** Returns the offset of the first record to read. */

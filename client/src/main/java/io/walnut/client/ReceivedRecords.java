@@ -7,7 +7,10 @@ import io.walnut.protocol.v1.RecordFilter;
 import io.walnut.protocol.v1.StoredBatch;
 import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Queue;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -77,10 +80,13 @@ final class ReceivedRecords {
         Queue<CompactedRange> compacted = new ArrayDeque<>(message.getCompactedList());
         for (StoredBatch batch : message.getBatchesList()) {
             advance(batch.getBaseOffset(), compacted, endpoint);
-            for (StoredRecord record : BatchCodec.decode(log, batch)) {
+            Set<Long> redundant = new HashSet<>();
+            List<StoredRecord> decoded = BatchCodec.decode(log, batch, redundant::add);
+            boolean skips = !redundant.isEmpty() && options.readsWholeTopic.getAsBoolean();
+            for (StoredRecord record : decoded) {
                 if (record.offset() == next && !isComplete()) {
                     next++;
-                    if (!filtered || matches(record)) {
+                    if ((!filtered || matches(record)) && !(skips && redundant.contains(record.offset()))) {
                         records.add(record);
                         wanted--;
                     }

@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
@@ -72,6 +73,10 @@ public final class TopicReader implements AutoCloseable {
     private final boolean tail;
     private final Function<String, ReadOptions> options;
     private final ReadOrder order;
+
+    /** The partitions that the caller has named. */
+    private final Set<String> chosen;
+
     private final Map<String, Progress> opened = new HashMap<>();
     private final Map<String, Long> offsets;
     private final Deque<String> unopened;
@@ -96,6 +101,7 @@ public final class TopicReader implements AutoCloseable {
         this.options = options;
         this.offsets = new LinkedHashMap<>(from);
         this.unopened = new ArrayDeque<>(tail ? from.keySet() : List.of());
+        this.chosen = Set.copyOf(from.keySet());
         this.order = new ReadOrder(tail);
         order.add(from.keySet());
     }
@@ -229,11 +235,19 @@ public final class TopicReader implements AutoCloseable {
     private void start(String log) {
         Progress progress = opened.get(log);
         if (progress == null) {
-            progress = new Progress(options.apply(log));
+            progress = new Progress(options.apply(log).asPartOfTopic(this::readsWholeTopic));
             opened.put(log, progress);
             offsets.put(log, progress.offset);
         }
         start(log, progress);
+    }
+
+    private boolean readsWholeTopic() {
+        try {
+            return tail || chosen.containsAll(topic.routing.logs());
+        } catch (WalnutException.PermissionDenied e) {
+            return false;
+        }
     }
 
     private void start(String log, Progress progress) {

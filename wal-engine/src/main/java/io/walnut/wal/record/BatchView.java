@@ -34,6 +34,7 @@ public final class BatchView {
     private long timeMs;
     private long timeToLiveMs;
     private boolean deletes;
+    private boolean redundant;
     private boolean nullValue;
     private boolean nullHeaderValue;
 
@@ -105,6 +106,7 @@ public final class BatchView {
         timeMs = BatchWriter.BATCH_TIME;
         timeToLiveMs = BatchWriter.FOR_EVER;
         deletes = false;
+        redundant = false;
         nullValue = false;
         record.over(bytes, recordAt, recordEnd);
         while (record.hasNext()) {
@@ -129,6 +131,8 @@ public final class BatchView {
                 timeMs = record.number();
             } else if (tag == FieldTags.DELETES) {
                 deletes = record.number() != 0;
+            } else if (tag == FieldTags.REDUNDANT) {
+                redundant = record.number() != 0;
             } else if (tag == FieldTags.NULL_VALUE) {
                 nullValue = record.number() != 0;
             } else if (tag == FieldTags.TIME_TO_LIVE) {
@@ -208,6 +212,11 @@ public final class BatchView {
     /** Returns whether the record deletes its key. */
     public boolean deletes() {
         return deletes;
+    }
+
+    /** Returns whether the record is a copy of a delete that a consumer of its whole topic skips. */
+    public boolean isRedundant() {
+        return deletes && redundant;
     }
 
     /** Returns whether Kafka's clients see a null value instead of an empty one, as they do for every delete. */

@@ -14,6 +14,7 @@ final class FieldTags {
     static final byte DELETES = 0x28;
     static final byte TIME_TO_LIVE = 0x30;
     static final byte NULL_VALUE = 0x38;
+    static final byte REDUNDANT = 0x40;
     static final byte NULL_HEADER_VALUE = 0x18;
 
     private FieldTags() {}

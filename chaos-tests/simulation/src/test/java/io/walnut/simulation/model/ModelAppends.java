@@ -12,9 +12,12 @@ import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.command.Settlement;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /** Decides whether a batch is new, a repeat or refused, and adds its records. See docs/start/guarantees.md and docs/develop/keys.md. */
 final class ModelAppends {
@@ -101,6 +104,7 @@ final class ModelAppends {
             model.queues.settle(
                     all.settlements(), records, all.timestampMs()); // first, so that the checks of the results see it
         }
+        checkOriginals(all.items());
         boolean letters = all.settlements().stream().anyMatch(each -> each.outcome() == Settlement.Outcome.DEAD_LETTER);
         for (int slot = 0; slot < outcomes.size(); slot++) {
             add(all.items().get(slot), outcomes.get(slot), letters);
@@ -212,6 +216,27 @@ final class ModelAppends {
                 BatchCompression.expand(item.bytes().duplicate(), item.crc32c()).records());
     }
 
+    private static BitSet redundant(Command.AppendItem item) throws IOException {
+        return WrittenRecord.redundant(
+                BatchCompression.expand(item.bytes().duplicate(), item.crc32c()).records());
+    }
+
+    /** partitions.md: a consumer of the whole topic "gets such a delete once", so the entry must have a delete that is not skipped. */
+    private static void checkOriginals(List<Command.AppendItem> items) throws IOException {
+        Set<String> skipped = new HashSet<>();
+        Set<String> delivered = new HashSet<>();
+        for (Command.AppendItem item : items) {
+            List<WrittenRecord> payloads = payloads(item);
+            BitSet redundant = redundant(item);
+            for (int i = 0; i < payloads.size(); i++) {
+                if (payloads.get(i).value() == null) {
+                    (redundant.get(i) ? skipped : delivered).add(payloads.get(i).key());
+                }
+            }
+        }
+        check(delivered.containsAll(skipped), "a reader of a topic gets each delete", skipped::toString);
+    }
+
     /** Dead letters are copies, so the promises made to the writers of the originals do not apply to them. */
     private void add(Command.AppendItem item, Result.AppendOutcome outcome, boolean letters) throws IOException {
         if (!(outcome instanceof Result.Appended batch) || batch.duplicate()) {
@@ -228,9 +253,11 @@ final class ModelAppends {
                 "timestamps follow the clocks and never decrease",
                 () -> log.name + " " + batch + " at " + model.nowMs);
         List<WrittenRecord> payloads = payloads(item);
+        BitSet redundant = redundant(item);
         for (int i = 0; i < payloads.size(); i++) {
             var record =
                     new ModelRecord(log, i, payloads.get(i), batch, item.bytes().remaining(), model.index());
+            record.redundant = redundant.get(i);
             if (!letters) {
                 model.promises.appending(record);
             }

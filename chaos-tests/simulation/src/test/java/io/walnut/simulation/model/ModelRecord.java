@@ -38,6 +38,9 @@ public final class ModelRecord {
     public Removal removal;
     public boolean open;
 
+    /** Whether it is a copy of a delete that a reader of its whole topic skips. */
+    public boolean redundant;
+
     /** Whether an operator has accepted its loss. */
     public boolean lost;
 

@@ -27,7 +27,7 @@ public record ReadCheck(Model model, long entitled) {
 
     /** For a reader that wants only the records that match a filter. */
     public void page(
-            ModelLog log, long from, long to, SortedMap<Long, WrittenRecord> found, Predicate<WrittenRecord> filter) {
+            ModelLog log, long from, long to, SortedMap<Long, WrittenRecord> found, Predicate<ModelRecord> filter) {
         found.forEach((offset, payload) -> {
             ModelRecord record = log.records.get(offset);
             check(
@@ -35,14 +35,14 @@ public record ReadCheck(Model model, long entitled) {
                     "records are unaltered",
                     () -> "found " + payload + " at " + offset + ", expected " + record);
             check(
-                    record.visibleIndex <= model.index() && record.removedIndex > entitled && filter.test(payload),
+                    record.visibleIndex <= model.index() && record.removedIndex > entitled && filter.test(record),
                     "a reader gets only visible records",
                     record::toString);
         });
         for (ModelRecord record : log.records.subMap(from, Math.max(from, to)).values()) {
             check(
                     found.containsKey(record.offset)
-                            || !filter.test(record.payload)
+                            || !filter.test(record)
                             || record.removal == ModelRecord.Removal.ABORTED
                             || record.removal == ModelRecord.Removal.COMPACTED,
                     "a reader skips only gaps",

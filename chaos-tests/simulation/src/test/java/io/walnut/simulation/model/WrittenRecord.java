@@ -11,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 
@@ -65,6 +66,19 @@ public record WrittenRecord(String key, String value, long eventMs, long timeToL
             throw new BrokenRule("records are unaltered", e.getMessage());
         }
         return records;
+    }
+
+    /** Returns the numbers of the records that are marked as redundant. */
+    static BitSet redundant(ByteBuffer batch) {
+        var marked = new BitSet();
+        try {
+            for (BatchView view = new BatchView().over(batch.duplicate()); view.next(); ) {
+                marked.set(view.ordinal(), view.isRedundant());
+            }
+        } catch (MalformedRecordException e) {
+            throw new BrokenRule("records are unaltered", e.getMessage());
+        }
+        return marked;
     }
 
     /** Returns a value that differs from all others as {@code value} does, and whose record gets several headers. */

@@ -34,6 +34,9 @@ public final class Scan implements ReadSink {
     /** Selects the records that the reader has asked for. */
     Predicate<WrittenRecord> filter = _ -> true;
 
+    /** Whether the reader also reads the other partitions of the log's topic. */
+    boolean wholeTopic;
+
     /** Whether the read may end early because of its size. */
     boolean limitsBytes;
 
@@ -74,7 +77,12 @@ public final class Scan implements ReadSink {
         }
         found.headMap(nextOffset).clear(); // clients skip the start of a batch
         ModelLog expected = check.model().log(described.id());
-        check.page(expected, nextOffset, page.nextOffset(), found, filter);
+        check.page(
+                expected,
+                nextOffset,
+                page.nextOffset(),
+                found,
+                record -> filter.test(record.payload) && !(wholeTopic && record.redundant));
         for (RecordPage.Run run : page.runs()) {
             // A filter splits a batch into several runs.
             long batchOffset = expected.records.get(run.baseOffset()).batchOffset;

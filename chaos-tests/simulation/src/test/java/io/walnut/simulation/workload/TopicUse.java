@@ -179,6 +179,7 @@ public final class TopicUse implements Activity {
                     "a reader of a topic waits only at its end",
                     () -> "at " + scan.current());
             pages.limitsBytes = scan.isTopic(); // its turn also ends at a growth
+            pages.wholeTopic = scan.isTopic();
             scan.read(3, Long.MAX_VALUE, pages);
             checkOrder(scan, topic.logsAt(node.member().appliedIndex()), pages);
             scan.advance(pages.nextOffset);

@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -343,6 +344,79 @@ class GrowthOrderTest {
             await("the records of both", () -> rounds.size() == count);
         }
         assertThat(rounds).isSorted();
+    }
+
+    @Test
+    void theCopyOfADeleteDoesNotFollowANewerValue() throws Exception {
+        PartitionedLog topic = walnut.partitioned("deleted");
+        topic.create(3, LogSettings.KEEP_ALL.withCompactByKey(true));
+        write(topic, 0);
+        topic.grow(4);
+        for (int key = 0; key < KEYS; key++) { // the client copies some deletes, and the leader the others
+            if (key % 2 == 0) {
+                var _ = topic.append(Record.delete(("k" + key).getBytes(UTF_8)));
+            } else {
+                String line = "{\"key\":\"k" + key + "\",\"delete\":true}";
+                var _ = ports.rest("POST", "records/deleted?format=records", line);
+            }
+        }
+        write(topic, 1);
+        Map<String, Long> start = topic.offsets(OffsetSelector.START);
+        Map<String, Long> end = topic.offsets(OffsetSelector.END);
+        long stored = end.values().stream().mapToLong(Long::longValue).sum();
+        assertThat(stored).isGreaterThan(3 * KEYS);
+
+        assertEachKeyWasDeletedOnce(records(topic.read(start), Integer.MAX_VALUE));
+        assertEachKeyWasDeletedOnce(records(topic.tail(start, options -> options), 3 * KEYS));
+        assertThat(ports.rest("records/deleted?limit=1000").get("records")).hasSize(3 * KEYS);
+        List<StoredRecord> handled = new CopyOnWriteArrayList<>();
+        try (Worker _ = walnut.worker("cache", "deleted").start((_, records) -> {
+            handled.addAll(records);
+            return List.of();
+        })) {
+            await(
+                    "the cursors at the end",
+                    () -> end.keySet().stream()
+                            .allMatch(log -> walnut.cursors(log).stream().anyMatch(at -> at.offset() == end.get(log))));
+        }
+        assertEachKeyWasDeletedOnce(handled);
+        assertThat(records(topic.read(Map.of("deleted/0", 0L)), Integer.MAX_VALUE))
+                .hasSize(end.get("deleted/0").intValue());
+    }
+
+    @Test
+    void theCopyOfADeleteIsDeliveredIfNothingOrdersTheValueBeforeTheOriginal() {
+        PartitionedLog topic = walnut.partitioned("stray");
+        topic.create(2, LogSettings.KEEP_ALL.withCompactByKey(true));
+        topic.grow(3);
+        byte[] key = {1};
+        String other = "stray/" + (PartitionedLog.partitionOf(key, 3) + 1) % 3;
+        var _ = walnut.append(other, Record.of(key, key));
+        var _ = topic.append(Record.delete(key));
+        assertThat(records(topic.read(topic.offsets(OffsetSelector.START)), Integer.MAX_VALUE))
+                .filteredOn(StoredRecord::isDelete)
+                .hasSize(2);
+    }
+
+    private static List<StoredRecord> records(TopicReader reader, int limit) {
+        try (reader) {
+            List<StoredRecord> records = new ArrayList<>();
+            for (TopicRecord next; records.size() < limit && (next = reader.poll(LONG)) != null; ) {
+                records.add(next.record());
+            }
+            return records;
+        }
+    }
+
+    private static void assertEachKeyWasDeletedOnce(List<StoredRecord> records) {
+        Map<String, String> byKey = new HashMap<>();
+        for (StoredRecord record : records) {
+            byKey.merge(
+                    new String(record.key().orElseThrow(), UTF_8),
+                    record.isDelete() ? "x" : "" + round(record),
+                    String::concat);
+        }
+        assertThat(byKey.values()).hasSize(KEYS).containsOnly("0x1");
     }
 
     @Test

@@ -164,7 +164,7 @@ public final class AppendOperations {
     /** Returns the quota use of a batch that can be appended without blocking or long work, and null for any other batch. */
     Quotas.@Nullable Use useIfQuick(NewBatch batch) {
         LogInfo log = replica.find(batch.log()).orElse(null);
-        if (log == null || !batch.fits(log) || batch.sizeBytes() > QUICK_BYTES) {
+        if (log == null || !batch.fits(log) || batch.sizeBytes() > QUICK_BYTES || batch.copies() > 0) {
             return null;
         }
         Quotas.Use use = use(batch, log);
@@ -414,7 +414,8 @@ public final class AppendOperations {
                     + Command.CONDITION_BYTES
                     + (batch.hasKeys() ? KeyChecks.MAX_BYTES : 0)
                     + KeyChecks.Versions.sizeBytes(batch.keys().versions().size())
-                    + (batch.keys().topic() == null ? 0 : KeyChecks.MAX_TOPIC_BYTES + 1);
+                    + (batch.keys().topic() == null ? 0 : KeyChecks.MAX_TOPIC_BYTES + 1)
+                    + (long) CopiedDeletes.MARK_BYTES * batch.copies();
         }
         // A single batch translated from Kafka has its own limit instead of the configured ones, just as when it is
         // appended alone.
@@ -461,6 +462,12 @@ public final class AppendOperations {
                         new BatchCheck(limits, policy),
                         policy)
                 : check(batch, transcoder, policy);
+        if (batch.copies() > 0
+                && policy.findsKeys()
+                && replica.logs().boundaries(log.id()).last() > 0) {
+            PlainBatch marked = CopiedDeletes.mark(replica, log, batch, wait.lookupDeadlineNanos(call));
+            checked = check(marked, batch.count(), new BatchCheck(limits, policy), policy);
+        }
         NewBatch.Stamp producer = batch.producer();
         if (producer != null) {
             ArgumentChecks.checkOffset(producer.beganAt().orElse(0));

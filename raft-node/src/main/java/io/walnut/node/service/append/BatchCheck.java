@@ -33,6 +33,7 @@ public final class BatchCheck {
     private static final int RECORD_TIME_MS = 4;
     private static final int RECORD_DELETE = 5;
     private static final int RECORD_TIME_TO_LIVE_MS = 6;
+    private static final int RECORD_REDUNDANT = 8;
     private static final int HEADER_NAME = 1;
     private static final int HEADER_VALUE = 2;
 
@@ -176,6 +177,9 @@ public final class BatchCheck {
                 case RECORD_TIME_MS -> timeMs = number(in, field);
                 case RECORD_DELETE -> deletes = number(in, field) != 0;
                 case RECORD_TIME_TO_LIVE_MS -> checkTimeToLive(number(in, field), ordinal);
+                case RECORD_REDUNDANT -> {
+                    long _ = number(in, field);
+                }
                 default -> size += skip(in, field);
             }
         }

@@ -90,7 +90,7 @@ public final class KeyLookups {
         boolean hasVersion = seen.stream().anyMatch(version -> version.key().equals(key));
         Found found = key == null || hasVersion ? null : find(call, log, topic, key, keys);
         String id = keys.idempotencyKey();
-        int own = batch.count() - (part == null ? 0 : part.copies());
+        int own = batch.count() - batch.copies();
         NewBatch.RoutedKey routed = part == null ? null : part.key();
         return new KeyChecks(
                 policy.findsKeys() ? fingerprints(log, records, batch.count()) : null,

@@ -262,6 +262,11 @@ public record NewBatch(
                 || (!keys.versions.isEmpty() && LogName.partitionNumber(log) >= 0);
     }
 
+    /** Returns the number of records at the end that are copies of deletes. */
+    int copies() {
+        return keys.topic == null ? 0 : keys.topic.copies;
+    }
+
     int sizeBytes() {
         return records.remaining();
     }

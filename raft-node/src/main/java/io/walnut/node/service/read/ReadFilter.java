@@ -8,12 +8,24 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Selects the records that meet all of some conditions. A condition that is null or empty matches every record. */
-public record ReadFilter(@Nullable ByteBuffer key, @Nullable ByteBuffer keyPrefix, List<RequiredHeader> headers)
+public record ReadFilter(
+        @Nullable ByteBuffer key, @Nullable ByteBuffer keyPrefix, List<RequiredHeader> headers, boolean skipsRedundant)
         implements Predicate<BatchView> {
     private static final int MAX_HEADERS = 16;
 
     /** A header that a record must have. */
     public record RequiredHeader(String name, ByteBuffer value) {}
+
+    public ReadFilter(@Nullable ByteBuffer key, @Nullable ByteBuffer keyPrefix, List<RequiredHeader> headers) {
+        this(key, keyPrefix, headers, false);
+    }
+
+    /** Returns a filter that also skips the {@linkplain BatchView#isRedundant redundant copies} of deletes. */
+    static ReadFilter forWholeTopic(@Nullable ReadFilter filter) {
+        return filter == null
+                ? new ReadFilter(null, null, List.of(), true)
+                : new ReadFilter(filter.key, filter.keyPrefix, filter.headers, true);
+    }
 
     void check() throws ServiceException {
         if (headers.size() > MAX_HEADERS) {
@@ -25,7 +37,8 @@ public record ReadFilter(@Nullable ByteBuffer key, @Nullable ByteBuffer keyPrefi
     @Override
     public boolean test(BatchView record) {
         ByteBuffer found = record.key();
-        return (key == null || key.equals(found))
+        return !(skipsRedundant && record.isRedundant())
+                && (key == null || key.equals(found))
                 && (keyPrefix == null || (found != null && startsWith(found, keyPrefix)))
                 && headers.stream().allMatch(header -> has(record, header));
     }

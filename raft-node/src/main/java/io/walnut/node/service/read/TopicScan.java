@@ -225,10 +225,11 @@ public final class TopicScan implements AutoCloseable {
     /** Sends records of the current log to a sink, which calls {@link #advance}. */
     public void read(long maxRecords, long maxBytes, ReadSink sink) throws ServiceException {
         LogInfo log = current().log();
+        ReadFilter wanted = isTopic() && reads.lastBoundary(log.id()) > 0 ? ReadFilter.forWholeTopic(filter) : filter;
         reads.read(
                 call,
                 log,
-                new ReadSpec(log.name(), log.id(), current().offset(), Consistency.LOCAL, null, filter, true),
+                new ReadSpec(log.name(), log.id(), current().offset(), Consistency.LOCAL, null, wanted, true),
                 currentLimit,
                 maxRecords,
                 maxBytes,
