@@ -95,8 +95,8 @@ record SeenKey(
     }
 
     /**
-     * keys.md: the version of an absent key also fails if a log "removes records, and keeps no later one from before the read". Bug:
-     * any-trim-ends-a-version.
+     * keys.md: the version of an absent key also fails if a log "removes records, and keeps no later one from before the read, and from
+     * before the Kafka transactions that were open during it". Bug: any-trim-ends-a-version.
      */
     private boolean remembers(ModelLog log, int position) {
         long removedEnd = log.records.values().stream()
@@ -107,14 +107,12 @@ record SeenKey(
         boolean removes = log.start > (position < starts.size() ? starts.get(position) : 0)
                 || log.records.values().stream()
                         .anyMatch(record -> !record.isLive() && record.removedIndex > beganIndex);
-        boolean wasHidden = topic.logs().stream()
+        long before = topic.logs().stream()
                 .flatMap(each -> each.records.values().stream())
-                .anyMatch(record -> record.appendedIndex <= endedIndex
-                        && Math.min(record.visibleIndex, record.removedIndex) > beganIndex);
-        return !wasHidden
-                && (!removes
-                        || log.live()
-                                .anyMatch(record -> record.offset >= removedEnd && record.appendedIndex <= beganIndex));
+                .filter(record -> Math.min(record.visibleIndex, record.removedIndex) > beganIndex)
+                .mapToLong(record -> record.appendedIndex - 1)
+                .reduce(beganIndex, Math::min);
+        return !removes || log.live().anyMatch(record -> record.offset >= removedEnd && record.appendedIndex <= before);
     }
 
     private Stream<ModelRecord> records() {

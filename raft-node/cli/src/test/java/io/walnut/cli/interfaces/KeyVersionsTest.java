@@ -27,6 +27,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -93,6 +96,28 @@ class KeyVersionsTest {
                         .noneMatch(record -> Arrays.equals(record.key().orElse(null), KEY));
             }
         });
+    }
+
+    @Test
+    void anOpenTransactionSpoilsOnlyTheVersionsOfItsOwnKeys() throws Exception {
+        walnut.partitioned("open").create(2, INDEXED);
+        Map<String, Object> settings =
+                Map.of("bootstrap.servers", ports.members.addresses("kafka"), "transactional.id", "open");
+        try (var kafka = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            kafka.initTransactions();
+            kafka.beginTransaction();
+            kafka.send(new ProducerRecord<>("open", 0, "hidden", "1")).get();
+            walnut.append("open/0", put("kept", "1"));
+            walnut.append("open/1", put("trimmed", "1"));
+            walnut.trim("open/1", 1);
+
+            assertThat(holds("open", version("open", "k"))).isTrue();
+
+            String hidden = version("open", "hidden");
+            kafka.commitTransaction();
+            walnut.trim("open/0", 1);
+            assertThat(holds("open", hidden)).isFalse();
+        }
     }
 
     @ParameterizedTest

@@ -11,6 +11,7 @@ import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.command.LogSeries;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -21,12 +22,15 @@ public final class KeyVersions {
     private final TopicKeys keys;
 
     /** What a reader must note before it looks at any record, because only the changes after that point make its version fail. */
-    public record Start(long seenLsn, long generation) {
+    public record Start(long seenLsn, long generation, List<Hidden> hidden) {
         /** False while the state cannot check versions. */
         public boolean hasVersions() {
             return generation >= 0;
         }
     }
+
+    /** The records from an offset to the end of a log, which an open transaction hides. All are younger than the entry at {@code lsn}. */
+    public record Hidden(LogInfo log, long offset, long lsn) {}
 
     /**
      * The newest record of a key, which may be a delete, and the key's version.
@@ -46,19 +50,53 @@ public final class KeyVersions {
 
     public Start start(LogSeries series) throws ServiceException {
         if (replica.stateVersion() < StateVersion.KEY_VERSIONS) {
-            return new Start(-1, -1);
+            return new Start(-1, -1, List.of());
         }
         long seenLsn = replica.appliedIndex();
         long generation = replica.keys().metadata(series.firstLogId()).generation();
+        List<Hidden> hidden = new ArrayList<>();
         for (LogInfo log : keys.logs(series)) {
             long stable = replica.stableOffset(log);
-            if (stable < log.endOffset()) { // the reader does not see these records yet
-                seenLsn = Math.min(
-                        seenLsn,
-                        replica.firstStored(log, stable).map(BatchLocation::lsn).orElse(0L) - 1);
+            if (stable < log.endOffset()) {
+                long lsn =
+                        replica.firstStored(log, stable).map(BatchLocation::lsn).orElse(0L) - 1;
+                hidden.add(new Hidden(log, stable, lsn));
             }
         }
-        return new Start(seenLsn, generation);
+        return new Start(seenLsn, generation, hidden);
+    }
+
+    /**
+     * Returns the entry up to which a reader has seen all records of an absent key. Reading the hidden records takes long, so that is only
+     * done if the version would otherwise fail at once.
+     */
+    private long seenLsn(Start start, List<LogInfo> logs, ByteBuffer key, long deadlineNanos) throws ServiceException {
+        long beforeHidden = start.hidden.stream().mapToLong(Hidden::lsn).reduce(start.seenLsn, Math::min);
+        if (beforeHidden == start.seenLsn || !mayHaveForgottenSince(logs, beforeHidden)) {
+            return beforeHidden;
+        }
+        for (Hidden hidden : start.hidden) {
+            if (mayHaveKey(hidden, key, deadlineNanos)) {
+                return beforeHidden;
+            }
+        }
+        return start.seenLsn;
+    }
+
+    private boolean mayHaveKey(Hidden hidden, ByteBuffer key, long deadlineNanos) {
+        try {
+            if (replica.hasRecordFrom(hidden.log, hidden.offset, key, deadlineNanos)) {
+                return true;
+            }
+        } catch (ServiceException e) {
+            return true; // the read itself does not need these records
+        }
+        // The transaction may have ended, and its records may have been removed before they were read.
+        long id = hidden.log.id();
+        return replica.keys().metadata(id).forgottenEnd() > hidden.offset
+                || replica.find(id)
+                        .filter(now -> now.startOffset() <= hidden.offset)
+                        .isEmpty();
     }
 
     /** Searches the log, or the partitions that the topic has now. */
@@ -79,7 +117,7 @@ public final class KeyVersions {
                         start.generation,
                         newest == null ? 0 : newest.log().id(),
                         newest == null ? 0 : newest.offset(),
-                        newest != null && newest.live() ? KeyVersion.PRESENT : start.seenLsn,
+                        newest != null && newest.live() ? KeyVersion.PRESENT : seenLsn(start, logs, key, deadlineNanos),
                         key.duplicate()));
     }
 
@@ -96,11 +134,15 @@ public final class KeyVersions {
                 || (now.logId() != 0 && (seen.logId() != now.logId() || seen.offset() != now.offset()))) {
             return false;
         }
-        for (LogInfo log : lookup.logs) {
-            if (keys.mayHaveForgottenSince(log, seen.seenLsn())) {
-                return false;
+        return !mayHaveForgottenSince(lookup.logs, seen.seenLsn());
+    }
+
+    private boolean mayHaveForgottenSince(List<LogInfo> logs, long lsn) throws ServiceException {
+        for (LogInfo log : logs) {
+            if (keys.mayHaveForgottenSince(log, lsn)) {
+                return true;
             }
         }
-        return true;
+        return false;
     }
 }
