@@ -55,7 +55,10 @@ record RestRequest(RestRoute route, String log, Map<String, String> arguments) {
             } else if (route.isChange()
                     && route != RestRoute.WEB_HOOK
                     && CONDITION.matcher(name).matches()) {
-                throw unknown("header", header, known);
+                throw name.equals("if-none-match") && known.contains("if-match")
+                        ? invalid(
+                                "found the header If-None-Match; to demand that a key is absent, send the ETag of its 404 in If-Match")
+                        : unknown("header", header, known);
             }
         }
         String log = target.path().substring(route.path.length());

@@ -1,5 +1,6 @@
 package io.walnut.cli.append;
 
+import com.google.common.base.CharMatcher;
 import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.options.HeaderConverter;
 import io.walnut.cli.options.UsageErrors;
@@ -285,7 +286,7 @@ final class RecordOptions {
                         : ByteBuffer.wrap(batch.getFirst().key().orElseThrow()),
                 expectKey == null || expectKey.equals("absent") ? -1 : Long.parseLong(expectKey),
                 expectKeyIn,
-                keyVersions,
+                keyVersions.stream().map(CharMatcher.is('"')::trimFrom).toList(), // as in an ETag
                 logId == null ? 0 : logId);
     }
 
