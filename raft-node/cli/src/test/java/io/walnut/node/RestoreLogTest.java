@@ -504,6 +504,36 @@ class RestoreLogTest {
     }
 
     @Test
+    void anEntryThatMustStayWholeIsRefusedIfItExceedsTheLimit(@TempDir Path directory) throws Exception {
+        byte[] key = {1};
+        for (String topic : List.of("paired", "unpaired")) {
+            walnut.partitioned(topic).create(2, LogSettings.KEEP_ALL.withCompactByKey(true));
+            walnut.appendAll(List.of(
+                    LogAppend.to(topic + "/0", Record.of(topic.equals("paired") ? key : new byte[0], new byte[40_000])),
+                    LogAppend.to(topic + "/1", Record.of(new byte[] {2}, new byte[40_000]), Record.delete(key))));
+        }
+        backUp();
+        try (Members small = new Members(1)) {
+            var limits =
+                    Map.of("limits.record-size", "64KiB", "limits.batch-size", "64KiB", "limits.entry-size", "64KiB");
+            small.start(1, small.config(1, "small", directory, limits));
+            small.awaitReady();
+            run(0, "backup", "restore-log", backups, "unpaired", "--as", "a", "--endpoints", small.endpoints());
+            assertThat(run(
+                            2,
+                            "backup",
+                            "restore-log",
+                            backups,
+                            "paired",
+                            "--as",
+                            "b",
+                            "--endpoints",
+                            small.endpoints()))
+                    .contains("limits.entry-size");
+        }
+    }
+
+    @Test
     void theSearchIgnoresACommandThatDidNotCreateTheLog() throws Exception {
         walnut.partitioned("shrunk").create(2, LogSettings.KEEP_ALL);
         backUp();

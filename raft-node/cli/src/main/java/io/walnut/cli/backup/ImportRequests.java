@@ -5,6 +5,7 @@ import io.walnut.protocol.admin.v1.ImportBatchesRequest;
 import io.walnut.protocol.admin.v1.ImportBatchesRequest.Part;
 import io.walnut.protocol.admin.v1.RecoveryServiceGrpc;
 import io.walnut.protocol.admin.v1.RestoreTarget;
+import java.io.IOException;
 import java.util.List;
 
 /** Gathers the batches of a restore into requests, and sends them in order. For one thread. */
@@ -23,14 +24,21 @@ final class ImportRequests {
         this.request = ImportBatchesRequest.newBuilder().setTarget(target);
     }
 
-    /** Adds parts that should share a request. */
-    void add(List<Part.Builder> builders) {
+    /** Adds parts that should share a request, or must if they are indivisible. */
+    void add(List<Part.Builder> builders) throws IOException {
         List<Part> parts = builders.stream().map(Part.Builder::build).toList();
         if (requestBytes + parts.stream().mapToLong(Part::getSerializedSize).sum() > USUAL_BYTES) {
             send();
         }
         for (var part : parts) {
             if (requestBytes + part.getSerializedSize() > MAX_BYTES) {
+                if (part.getIndivisible()) {
+                    throw new IOException(
+                            "the batch at offset " + part.getBatch().getBaseOffset()
+                                    + " belongs to an atomic append that deletes a key in one partition and writes it in another. Its batches exceed "
+                                    + MAX_BYTES
+                                    + " bytes, the most that this command can keep together; use 'walnut restore' or 'walnut cluster clone'");
+                }
                 send();
             }
             request.addParts(part);

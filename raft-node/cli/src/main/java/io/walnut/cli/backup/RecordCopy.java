@@ -1,5 +1,7 @@
 package io.walnut.cli.backup;
 
+import com.google.common.collect.HashMultimap;
+import com.google.common.collect.SetMultimap;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.grpc.admin.RemoteImport;
 import io.walnut.node.keys.WriteOrder;
@@ -25,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Copies the records of a {@link WholeRestore}, so that each part of their {@link WriteOrder} compares in the copy as it does in the source.
  * Batches keep their times, and are sent in the order of their entries and slots, which also needs each segment only once. A delete can yield to
- * the values of its entry, so an entry with such a delete stays one entry. For one thread.
+ * the values of its entry, so an entry with such a pair stays one entry. For one thread.
  */
 final class RecordCopy {
     private static final int LOCATED = 256;
@@ -186,7 +188,7 @@ final class RecordCopy {
         return new RecordPage.Run(run.baseOffset(), run.count(), run.timestampMs(), bytes, run.crc32c());
     }
 
-    private void add(Piece piece) {
+    private void add(Piece piece) throws IOException {
         // The batches of an imported entry can have different times, which take precedence.
         if (!entry.isEmpty()
                 && (entry.getFirst().lsn != piece.lsn
@@ -196,35 +198,46 @@ final class RecordCopy {
         entry.add(piece);
     }
 
-    private void endEntry() {
-        if (entry.stream().anyMatch(this::hasYieldingDelete)) {
+    private void endEntry() throws IOException {
+        if (hasYieldingDelete()) {
             send(entry, ++entries);
         } else {
-            entry.forEach(piece -> send(List.of(piece), order == Order.BY_ENTRIES ? ++entries : 0));
+            for (Piece piece : entry) {
+                send(List.of(piece), order == Order.BY_ENTRIES ? ++entries : 0);
+            }
         }
         entry.clear();
     }
 
-    private boolean hasYieldingDelete(Piece piece) {
-        if (!backup.state().keys().wasCompactedAt(piece.log.source.id(), piece.fromOffset)) {
-            return false;
-        }
+    /** Returns whether a delete of the entry yields to a record of its key in another partition. */
+    private boolean hasYieldingDelete() {
+        SetMultimap<ByteBuffer, Long> yielding = HashMultimap.create();
+        SetMultimap<ByteBuffer, Long> others = HashMultimap.create();
         try {
-            for (BatchView record = new BatchView().over(piece.run.bytes().duplicate()); record.next(); ) {
-                if (record.deletes()) {
-                    return true;
+            for (Piece piece : entry.size() > 1 ? entry : List.<Piece>of()) {
+                long id = piece.log.source.id();
+                boolean compacted = backup.state().keys().wasCompactedAt(id, piece.fromOffset);
+                for (BatchView record = new BatchView().over(piece.run.bytes().duplicate()); record.next(); ) {
+                    ByteBuffer key = record.key();
+                    if (key != null) {
+                        (compacted && record.deletes() ? yielding : others).put(key, id);
+                    }
                 }
             }
-            return false;
         } catch (MalformedRecordException e) {
             return true; // keeping the entry whole is never wrong
         }
+        return yielding.entries().stream()
+                .anyMatch(delete -> others.get(delete.getKey()).stream().anyMatch(id -> !id.equals(delete.getValue())));
     }
 
-    private void send(List<Piece> pieces, long entryNumber) {
+    private void send(List<Piece> pieces, long entryNumber) throws IOException {
         List<Part.Builder> parts = new ArrayList<>();
         pieces.forEach(piece -> parts.addAll(parts(piece)));
-        parts.forEach(part -> part.setEntry(entryNumber));
+        // A gap takes a command of its own, so it must not stand between the batches. Only the first piece of a log has
+        // one.
+        parts.sort(Comparator.comparing(part -> part.getBatch().hasBatch()));
+        parts.forEach(part -> part.setEntry(entryNumber).setIndivisible(pieces.size() > 1));
         requests.add(parts);
     }
 

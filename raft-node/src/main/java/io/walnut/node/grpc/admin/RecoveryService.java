@@ -73,7 +73,8 @@ public final class RecoveryService extends RecoveryServiceGrpc.RecoveryServiceIm
                         part.getLogId(),
                         part.getFromOffset(),
                         run(part.getBatch(), part.getFromOffset()),
-                        part.getEntry()));
+                        part.getEntry(),
+                        part.getIndivisible()));
             }
             restores.importBatches(CallContexts.current(), target(request.getTarget()), parts);
             return ImportBatchesResponse.getDefaultInstance();

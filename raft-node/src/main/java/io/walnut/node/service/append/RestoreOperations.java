@@ -86,8 +86,13 @@ public final class RestoreOperations {
      *
      * @param fromOffset where the log must end
      * @param entry identifies the entry that had the batch, if the order of keys depends on it. Otherwise 0
+     * @param indivisible whether the parts of that entry must get one entry again
      */
-    public record Part(long logId, long fromOffset, RecordPage.Run batch, long entry) {}
+    public record Part(long logId, long fromOffset, RecordPage.Run batch, long entry, boolean indivisible) {
+        public Part(long logId, long fromOffset, RecordPage.Run batch, long entry) {
+            this(logId, fromOffset, batch, entry, false);
+        }
+    }
 
     public RestoreOperations(
             LogReplica replica,
@@ -232,7 +237,14 @@ public final class RestoreOperations {
             boolean tie = before != null
                     && part.entry != before.entry
                     && Math.min(batch.timestampMs(), nowMs) == Math.min(before.batch.timestampMs(), nowMs);
-            if (tie || commandBytes + itemBytes > config.limits().entryBytes() / (sameEntry ? 1 : 2)) {
+            boolean full = commandBytes + itemBytes > config.limits().entryBytes() / (sameEntry ? 1 : 2);
+            if (part.indivisible && sameEntry && full) {
+                throw ServiceException.tooLarge("the batch at offset " + batch.baseOffset()
+                        + " belongs to an atomic append that deletes a key in one partition and writes it in another. Its batches exceed the limit of this cluster, "
+                        + config.limits().entryBytes()
+                        + " bytes (limits.entry-size): raise the limit on all nodes, and run the restore again");
+            }
+            if (tie || full || (part.indivisible && !sameEntry)) {
                 endCommand.run();
             }
             commandBytes = items.isEmpty() ? itemBytes : commandBytes + itemBytes;
