@@ -239,7 +239,7 @@ final class NaiveLogs {
                         due(timestampMs),
                         due.stream().map(Command.Retain.Due::logId).toList());
             case Command.Compact compact when version < compact.stateVersion() -> rejected(Reason.MALFORMED, null, 0);
-            case Command.Compact(long id, long keepDeletesMs, long lagMs, Compaction compaction) ->
+            case Command.Compact(long id, long keepDeletesMs, long lagMs, Compaction compaction, long _) ->
                 compact(byId(id), keepDeletesMs, lagMs, compaction.removed());
             case Command.OpenProducer(long id, long producer, int epoch, boolean remove) ->
                 open(id, producer, epoch, remove);
