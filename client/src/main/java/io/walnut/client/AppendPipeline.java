@@ -4,7 +4,6 @@ import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.ErrorDetail;
 import io.walnut.protocol.v1.ProducerStamp;
-import io.walnut.protocol.v1.TopicPart;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
@@ -371,7 +370,7 @@ final class AppendPipeline implements AppendCall.Listener {
                     .request(log, batch.batch)
                     .setProducer(pending.stamp(batch))
                     .setTraceparent(batch.traceparent);
-            open.send((batch.throughTopic ? request.setTopicPart(TopicPart.getDefaultInstance()) : request).build());
+            open.send((batch.topicPart == null ? request : request.setTopicPart(batch.topicPart)).build());
         }
     }
 
@@ -406,6 +405,9 @@ final class AppendPipeline implements AppendCall.Listener {
         cluster.router().leads(from.endpoint());
         retries.reset();
         failures.clear();
+        if (ok.getOutdatedRoute()) {
+            cluster.router().outdatedRoutes.incrementAndGet();
+        }
         Appended appended = Appended.of(ok);
         pending.appendedTo(ok.getLogId(), ok.getNextOffset());
         pending.acknowledgeHead();

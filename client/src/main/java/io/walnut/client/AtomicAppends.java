@@ -156,6 +156,9 @@ final class AtomicAppends {
                     && answer.stream().anyMatch(AppendResponse::getDuplicate)) {
                 stamps.nextEpoch(); // a repeated key has not advanced the sequence, but a retry has
             }
+            if (answer.stream().anyMatch(AppendResponse::getOutdatedRoute)) {
+                cluster.router().outdatedRoutes.incrementAndGet();
+            }
             return answer.stream().map(Appended::of).toList();
         } catch (WalnutException e) {
             List<AppendAttempts> attempts = request.getAppendsList().stream()

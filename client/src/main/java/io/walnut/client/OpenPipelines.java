@@ -2,12 +2,14 @@ package io.walnut.client;
 
 import io.walnut.client.AppendPipeline.AfterFailure;
 import io.walnut.protocol.v1.EncodedBatch;
+import io.walnut.protocol.v1.TopicPart;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -47,13 +49,13 @@ final class OpenPipelines {
 
     /** Appends a batch that succeeds or fails by itself. Blocks while there is too much in flight for the log. */
     PendingBatch append(String log, EncodedBatch records, AppendCondition condition) {
-        return append(log, records, condition, false);
+        return append(log, records, condition, null);
     }
 
-    /** Like the overload above. If {@code throughTopic} is true, the writer epoch applies to all partitions of the topic. */
-    PendingBatch append(String log, EncodedBatch records, AppendCondition condition, boolean throughTopic) {
+    /** Like the overload above. With a {@code topicPart}, the writer epoch applies to all partitions of the topic. */
+    PendingBatch append(String log, EncodedBatch records, AppendCondition condition, @Nullable TopicPart topicPart) {
         PendingBatch batch = new PendingBatch(records, condition, cluster.newDeadline());
-        batch.throughTopic = throughTopic;
+        batch.topicPart = topicPart;
         batch.resolver = AppendAttempts.resolver(cluster, log, batch.left);
         batch.trace(cluster.tracer(), log, false);
         try {

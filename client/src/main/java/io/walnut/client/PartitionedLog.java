@@ -160,7 +160,7 @@ public final class PartitionedLog {
                 return send(parts).get(0);
             }
             try {
-                return walnut.appendToLog(first.append().log(), condition, first.scope() != null, records);
+                return walnut.appendToLog(first.append().log(), condition, first.topicPart(), records);
             } finally {
                 routing.sent(parts);
             }
@@ -214,7 +214,7 @@ public final class PartitionedLog {
         }
         walnut.versions.checkDueTime(record);
         String log = parts.get(0).append().log();
-        PendingBatch batch = walnut.pipelines.append(log, BatchEncoder.encode(record), AppendCondition.NONE);
+        PendingBatch batch = walnut.pipelines.append(log, BatchEncoder.encode(record), AppendCondition.NONE, parts.get(0).topicPart());
         routing.noteInFlight(log, batch);
         routing.sent(parts);
         return batch.future;

@@ -2,6 +2,7 @@ package io.walnut.client;
 
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.ProducerStamp;
+import io.walnut.protocol.v1.TopicPart;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -17,8 +18,9 @@ final class PendingBatch {
     final EncodedBatch batch;
     final AppendCondition condition;
 
-    /** Whether the batch is appended through the name of a topic. Set before the batch is submitted. */
-    boolean throughTopic;
+    /** Null unless the batch is appended through the name of a topic. Set before the batch is submitted. */
+    @Nullable
+    TopicPart topicPart;
 
     final Deadline deadline;
     final CompletableFuture<Appended> future = new CompletableFuture<>();

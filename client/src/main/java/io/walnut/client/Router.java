@@ -3,6 +3,7 @@ package io.walnut.client;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -21,6 +22,9 @@ final class Router {
     private static final Logger LOG = LoggerFactory.getLogger(Walnut.class);
 
     private static final long REFRESH_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+    /** Counts the acknowledgements that have reported an outdated number of partitions. */
+    final AtomicLong outdatedRoutes = new AtomicLong();
 
     private final List<String> given;
     private final AdvertisedAddresses advertised = new AdvertisedAddresses();

@@ -34,7 +34,8 @@ final class TopicRouting {
     /** The leader looks for the key of a delete in every partition. */
     private static final int LOOKUPS_PER_CALL = 2_000;
 
-    private record Cached(List<String> logs, boolean compacted, Deadline expires) {}
+    /** @param outdatedRoutes the router's count before the partitions were loaded */
+    private record Cached(List<String> logs, boolean compacted, Deadline expires, long outdatedRoutes) {}
 
     /**
      * The records to append to one log.
@@ -51,10 +52,18 @@ final class TopicRouting {
         AppendRequest request() {
             var request = append.condition()
                     .request(append.log(), BatchEncoder.encode(append.records().toArray(Record[]::new)));
-            return (scope == null
-                            ? request
-                            : request.setTopicPart(scope.toBuilder().setCopies(copies)))
-                    .build();
+            TopicPart part = topicPart();
+            return (part == null ? request : request.setTopicPart(part)).build();
+        }
+
+        @Nullable
+        TopicPart topicPart() {
+            return scope == null
+                    ? null
+                    : scope.toBuilder()
+                            .setCopies(copies)
+                            .setPartitions(hasKey(append.records()) ? partitions : 0)
+                            .build();
         }
     }
 
@@ -91,12 +100,12 @@ final class TopicRouting {
         Cached known = cached;
         cached = known == null
                 ? null
-                : new Cached(known.logs, known.compacted, Deadline.in(Duration.ZERO, cluster.clock()));
+                : new Cached(known.logs, known.compacted, Deadline.in(Duration.ZERO, cluster.clock()), 0);
     }
 
     private Cached known() {
         Cached known = cached;
-        return known == null || known.expires.passed() ? load(Duration.ZERO, 0) : known;
+        return known == null || known.expires.passed() || known.outdatedRoutes != cluster.router().outdatedRoutes.get() ? load(Duration.ZERO, 0) : known;
     }
 
     /**
@@ -109,6 +118,7 @@ final class TopicRouting {
 
     private Cached load(Duration wait, int partitions) {
         Cached before = cached;
+        long outdatedRoutes = cluster.router().outdatedRoutes.get();
         DescribeLogResponse answer = new RetryingCaller(
                         cluster.withAttemptTimeout(cluster.attemptTimeout().plus(wait)))
                 .call(
@@ -129,7 +139,7 @@ final class TopicRouting {
             // The next record of a key may now go to another partition, and must not overtake the appends in flight.
             awaitInFlight();
         }
-        Cached loaded = new Cached(logs, answer.getCompactedPartitions(), Deadline.in(CACHE_TIME, cluster.clock()));
+        Cached loaded = new Cached(logs, answer.getCompactedPartitions(), Deadline.in(CACHE_TIME, cluster.clock()), outdatedRoutes);
         cached = loaded;
         return loaded;
     }

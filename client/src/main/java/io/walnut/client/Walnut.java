@@ -2,6 +2,7 @@ package io.walnut.client;
 
 import io.grpc.ClientInterceptor;
 import io.grpc.ManagedChannel;
+import io.walnut.protocol.v1.TopicPart;
 import io.walnut.protocol.v1.WebHookRules;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -149,11 +150,11 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     public Appended append(String log, AppendCondition condition, Record... records) {
         return topics.learning(List.of(LogNames.check(log)), () -> {
             PartitionedLog topic = topics.topic(log);
-            return topic == null ? appendToLog(log, condition, false, records) : topic.append(condition, records);
+            return topic == null ? appendToLog(log, condition, null, records) : topic.append(condition, records);
         });
     }
 
-    Appended appendToLog(String log, AppendCondition condition, boolean throughTopic, Record... records) {
+    Appended appendToLog(String log, AppendCondition condition, @Nullable TopicPart topicPart, Record... records) {
         versions.checkDueTimes(records);
         if (condition.hasKeys()) { // with a producer of its own, so that a refusal does not disturb other appends
             return atomicAppends
@@ -165,7 +166,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
             throw ClientErrors.interrupted("append to log '" + log + "'", false, null);
         }
         return pipelines
-                .append(log, BatchEncoder.encode(records), condition, throughTopic)
+                .append(log, BatchEncoder.encode(records), condition, topicPart)
                 .await(log);
     }
 

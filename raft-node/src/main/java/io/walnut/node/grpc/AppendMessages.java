@@ -82,7 +82,8 @@ final class AppendMessages {
                 Math.max(0, part.getCopies()),
                 part.hasKey()
                         ? new NewBatch.RoutedKey(key.getContentHash(), key.getPlacement(), key.getRepeat())
-                        : null);
+                        : null,
+                Math.max(0, part.getPartitions()));
     }
 
     static TopicPart protocol(NewBatch.TopicPart part) {
@@ -118,6 +119,7 @@ final class AppendMessages {
                 .setDuplicate(receipt.duplicate())
                 .setToken(receipt.token())
                 .setLogId(receipt.logId())
+                .setOutdatedRoute(receipt.outdatedRoute())
                 // An applied entry is committed, and a member counts towards the majority only after its sync.
                 .setDurability(Durability.DURABILITY_MAJORITY_SYNCED)
                 .build();

@@ -104,7 +104,7 @@ public final class NodeService implements AutoCloseable {
         this.letterLogs = new LetterLogs(replica, catalog);
         metrics.load.useTopics(names::topicOrLog);
         this.appends = new AppendOperations(replica, leader, lookup, shares, wait, quotas, letterLogs, config, metrics);
-        this.router = new TopicRouter(replica, lookup, catalog, wait, appends);
+        this.router = new TopicRouter(replica, lookup, wait, appends);
         this.reads = new ReadOperations(replica, lookup, calls, quotas, tails, router, metrics);
         this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls, guard);
 

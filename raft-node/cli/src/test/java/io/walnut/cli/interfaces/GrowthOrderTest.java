@@ -44,6 +44,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Consumers get the records of a key in order although its topic changes size. Each value is the number of the round that wrote it. */
 @Tag("full")
@@ -242,6 +244,53 @@ class GrowthOrderTest {
         producer.cursor("any"); // makes it ask for the partitions, as it would after 30 s
         write(producer, 2);
         assertRounds(readAll(producer), 3);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"append", "appendAll", "appendAsync"})
+    void aProducerThatHasNotNoticedAGrowthKeepsItsPlaceAmongOthers(String call) {
+        PartitionedLog topic = create(call, 3);
+        List<Walnut> clients = new ArrayList<>();
+        try {
+            // Each has the old number of partitions, and writes one key once.
+            List<PartitionedLog> outdated = new ArrayList<>();
+            for (int key = 0; key < KEYS; key++) {
+                clients.add(Walnut.connect(ports.members.endpoints()));
+                outdated.add(clients.getLast().partitioned(call));
+                assertThat(outdated.getLast().logs()).hasSize(3);
+            }
+            topic.grow(4);
+            write(topic, 0);
+            for (int key = 0; key < KEYS; key++) {
+                PartitionedLog producer = outdated.get(key);
+                Record record = Record.of(("k" + key).getBytes(UTF_8), "1".getBytes(UTF_8));
+                var _ = switch (call) {
+                    case "append" -> producer.append(record);
+                    case "appendAll" -> producer.appendAll(new AppendCondition(-1, 0), List.of(record));
+                    default -> producer.appendAsync(record).join();
+                };
+                assertThat(producer.logs()).hasSize(4);
+            }
+            write(topic, 2);
+        } finally {
+            clients.forEach(Walnut::close);
+        }
+        assertRounds(readAll(topic), 3);
+    }
+
+    @Test
+    void aStreamOfAppendsNoticesAGrowthAtOnce() {
+        PartitionedLog producer = create("stream", 1);
+        List<CompletableFuture<?>> sent = new ArrayList<>();
+        for (int value = 0; value < 2000; value++) {
+            if (value % 500 == 499) {
+                walnut.partitioned("stream").grow(2 + value / 500);
+            }
+            sent.add(producer.appendAsync(Record.of("k".getBytes(UTF_8), ("" + value).getBytes(UTF_8))));
+        }
+        sent.forEach(CompletableFuture::join);
+        assertThat(producer.logs()).hasSize(5);
+        assertThat(readAll(producer)).hasSize(2000).isSorted();
     }
 
     @Test

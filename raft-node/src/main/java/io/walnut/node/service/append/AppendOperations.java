@@ -67,6 +67,7 @@ public final class AppendOperations {
     private final LogLeader leader;
     private final LogLookup lookup;
     private final ExpectedLogs expected;
+    private final OutdatedRoutes routes;
     private final ShareQueues shares;
     private final BoundedWait wait;
     private final Quotas quotas;
@@ -99,6 +100,7 @@ public final class AppendOperations {
         this.leader = leader;
         this.lookup = lookup;
         this.expected = new ExpectedLogs(replica, lookup);
+        this.routes = new OutdatedRoutes(replica, leader, wait);
         this.shares = shares;
         this.wait = wait;
         this.quotas = quotas;
@@ -164,7 +166,7 @@ public final class AppendOperations {
     /** Returns the quota use of a batch that can be appended without blocking or long work, and null for any other batch. */
     Quotas.@Nullable Use useIfQuick(NewBatch batch) {
         LogInfo log = replica.find(batch.log()).orElse(null);
-        if (log == null || !batch.fits(log) || batch.sizeBytes() > QUICK_BYTES || batch.copies() > 0) {
+        if (log == null || !batch.fits(log) || batch.sizeBytes() > QUICK_BYTES || batch.copies() > 0 || routes.outdated(batch).isPresent()) {
             return null;
         }
         Quotas.Use use = use(batch, log);
@@ -194,6 +196,11 @@ public final class AppendOperations {
                     : submit(call, batch, use, traced, once);
         } catch (ServiceException | RuntimeException | Error e) {
             answer = CompletableFuture.failedFuture(e);
+        }
+        if (batch.routedBy() > 0) {
+            answer = answer.thenCompose(receipt -> routes.outdated(batch).isEmpty()
+                    ? CompletableFuture.completedFuture(receipt)
+                    : routes.after(List.of(batch), List.of(receipt)).thenApply(List::getFirst));
         }
         return answer.handle((receipt, failure) -> {
             timer.stop();
@@ -357,7 +364,7 @@ public final class AppendOperations {
         for (int i = 0; i < batches.size(); i++) {
             count(batches.get(i), receipts.get(i));
         }
-        return receipts;
+        return routes.anyOutdated(batches) ? wait.forChange(call, routes.after(batches, receipts)) : receipts;
     }
 
     /** The state rejects a mixture of new and repeated batches, but a batch for an undeleted or restored log may only look repeated. */
@@ -445,6 +452,9 @@ public final class AppendOperations {
             call.countAppend(metrics.load, batch.log(), batch.count(), batch.sizeBytes());
         }
         quotas.admit(call, uses);
+        if (routes.anyOutdated(batches)) {
+            routes.before(call, batches);
+        }
         for (Quotas.Use use : uses) { // a log may have got another name during the wait
             LogInfo _ = lookup.atLeader(call, use.log().name(), use.log().id());
         }

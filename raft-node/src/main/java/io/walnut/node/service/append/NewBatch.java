@@ -139,8 +139,13 @@ public record NewBatch(
      *
      * @param copies the number of records at the end of the batch that are copies of deletes
      * @param key what routing has determined about the idempotency key
+     * @param partitions the number by which the keys of the batch were routed, or 0
      */
-    public record TopicPart(int copies, @Nullable RoutedKey key) {}
+    public record TopicPart(int copies, @Nullable RoutedKey key, int partitions) {
+        public TopicPart(int copies, @Nullable RoutedKey key) {
+            this(copies, key, 0);
+        }
+    }
 
     /** The content hash of all parts together, and the other fields of {@link KeyChecks.TopicKey}. */
     public record RoutedKey(long contentHash, long placement, boolean repeat) {}
@@ -265,6 +270,10 @@ public record NewBatch(
     /** Returns the number of records at the end that are copies of deletes. */
     int copies() {
         return keys.topic == null ? 0 : keys.topic.copies;
+    }
+
+    int routedBy() {
+        return keys.topic == null ? 0 : keys.topic.partitions;
     }
 
     int sizeBytes() {

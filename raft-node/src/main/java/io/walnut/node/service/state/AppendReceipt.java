@@ -10,9 +10,18 @@ import io.walnut.wal.logs.command.Command.AppendItem;
  * @param duplicate whether the batch was a retry, and the offsets are those of the first attempt
  * @param token a read that demands this token sees the batch
  * @param logId the log that has the batch
+ * @param outdatedRoute whether a batch of the request was routed by a number of partitions that its topic no longer has
  */
 public record AppendReceipt(
-        long firstOffset, long nextOffset, long timestampMs, boolean duplicate, long token, long logId) {
+        long firstOffset, long nextOffset, long timestampMs, boolean duplicate, long token, long logId, boolean outdatedRoute) {
+    public AppendReceipt(long firstOffset, long nextOffset, long timestampMs, boolean duplicate, long token, long logId) {
+        this(firstOffset, nextOffset, timestampMs, duplicate, token, logId, false);
+    }
+
+    public AppendReceipt withOutdatedRoute() {
+        return new AppendReceipt(firstOffset, nextOffset, timestampMs, duplicate, token, logId, true);
+    }
+
     /** Returns the receipt for a batch that this node has applied, or throws the reason why it was not appended. */
     public static AppendReceipt of(Result.AppendOutcome outcome, AppendItem item, LogReplica replica)
             throws ServiceException {

@@ -69,7 +69,7 @@ public record TopicRoute(
                 .withLogId(batch.logId())
                 .withKeys(
                         (partition == conditional ? batch.keys() : batch.keys().withoutCondition())
-                                .withTopic(scope == null ? null : new NewBatch.TopicPart(part.copies, scope.key())))));
+                                .withTopic(scope == null ? null : new NewBatch.TopicPart(part.copies, scope.key(), series.count())))));
         return parts;
     }
 

@@ -59,7 +59,6 @@ public final class TopicRouter {
 
     private final LogReplica replica;
     private final LogLookup lookup;
-    private final LogCatalog catalog;
     private final BoundedWait wait;
     private final AppendOperations appends;
     private final TopicKeys keys;
@@ -96,8 +95,7 @@ public final class TopicRouter {
     }
 
     public TopicRouter(
-            LogReplica replica, LogLookup lookup, LogCatalog catalog, BoundedWait wait, AppendOperations appends) {
-        this.catalog = catalog;
+            LogReplica replica, LogLookup lookup, BoundedWait wait, AppendOperations appends) {
         this.replica = replica;
         this.lookup = lookup;
         this.wait = wait;
@@ -107,17 +105,7 @@ public final class TopicRouter {
 
     /** Appends the records of a batch without a producer to their partitions, all or nothing. Blocks until the outcome is known. */
     public List<Appended> append(CallContext call, NewBatch batch) throws ServiceException {
-        int size = replica.topics().partitions(batch.log());
-        List<Appended> appended = rerouting(() -> appendParts(call, partition(call, batch)));
-        if (size > 0 && replica.topics().partitions(batch.log()) != size) {
-            try { // the records may be in their keys' former partitions, and the caller's next ones must not overtake
-                // them
-                catalog.addBoundary(call, lookup.resolveAtLeader(call, TopicName.of(batch.log())));
-            } catch (ServiceException e) {
-                // The records are stored, and an error would make the caller append them again.
-            }
-        }
-        return appended;
+        return rerouting(() -> appendParts(call, partition(call, batch)));
     }
 
     /** Repeats a change that routes its records with {@link #partition}, if it was refused only because they must be routed again. */
