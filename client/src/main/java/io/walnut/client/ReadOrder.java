@@ -41,6 +41,7 @@ final class ReadOrder {
         }
     }
 
+    private final String name;
     private final boolean tail;
     private final ReentrantLock lock = new ReentrantLock();
     private final ReentrantLock fetching = new ReentrantLock();
@@ -57,7 +58,9 @@ final class ReadOrder {
 
     private volatile long lastBoundary;
 
-    ReadOrder(boolean tail) {
+    /** @param name that of a topic, or of a single log, which may be a partition */
+    ReadOrder(String name, boolean tail) {
+        this.name = name;
         this.tail = tail;
     }
 
@@ -106,7 +109,8 @@ final class ReadOrder {
     private void sort() {
         positions.values().forEach(each -> move(each, each.offset));
         firstOfUnknown = boundaries.partitions().values().stream()
-                .filter(partition -> tail && !positions.containsKey(partition.getLog()))
+                .filter(partition ->
+                        tail && partition.getLog().startsWith(name + "/") && !positions.containsKey(partition.getLog()))
                 .mapToLong(partition -> partition.getNumbers(0))
                 .min()
                 .orElse(TopicBoundaries.FUTURE);

@@ -102,7 +102,7 @@ public final class TopicReader implements AutoCloseable {
         this.offsets = new LinkedHashMap<>(from);
         this.unopened = new ArrayDeque<>(tail ? from.keySet() : List.of());
         this.chosen = Set.copyOf(from.keySet());
-        this.order = new ReadOrder(tail);
+        this.order = new ReadOrder(topic.name(), tail);
         order.add(from.keySet());
     }
 
@@ -244,7 +244,8 @@ public final class TopicReader implements AutoCloseable {
 
     private boolean readsWholeTopic() {
         try {
-            return tail || chosen.containsAll(topic.routing.logs());
+            List<String> logs = topic.routing.logs();
+            return !logs.contains(topic.name()) && (tail || chosen.containsAll(logs));
         } catch (WalnutException.PermissionDenied e) {
             return false;
         }
