@@ -214,7 +214,11 @@ public final class PartitionedLog {
         }
         walnut.versions.checkDueTime(record);
         String log = parts.get(0).append().log();
-        PendingBatch batch = walnut.pipelines.append(log, BatchEncoder.encode(record), AppendCondition.NONE, parts.get(0).topicPart());
+        PendingBatch batch = walnut.pipelines.append(
+                log,
+                BatchEncoder.encode(record),
+                AppendCondition.NONE,
+                parts.get(0).topicPart());
         routing.noteInFlight(log, batch);
         routing.sent(parts);
         return batch.future;

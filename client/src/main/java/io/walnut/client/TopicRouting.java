@@ -105,7 +105,12 @@ final class TopicRouting {
 
     private Cached known() {
         Cached known = cached;
-        return known == null || known.expires.passed() || known.outdatedRoutes != cluster.router().outdatedRoutes.get() ? load(Duration.ZERO, 0) : known;
+        return known == null
+                        || known.expires.passed()
+                        || known.outdatedRoutes
+                                != cluster.router().outdatedRoutes.get()
+                ? load(Duration.ZERO, 0)
+                : known;
     }
 
     /**
@@ -139,7 +144,8 @@ final class TopicRouting {
             // The next record of a key may now go to another partition, and must not overtake the appends in flight.
             awaitInFlight();
         }
-        Cached loaded = new Cached(logs, answer.getCompactedPartitions(), Deadline.in(CACHE_TIME, cluster.clock()), outdatedRoutes);
+        Cached loaded = new Cached(
+                logs, answer.getCompactedPartitions(), Deadline.in(CACHE_TIME, cluster.clock()), outdatedRoutes);
         cached = loaded;
         return loaded;
     }

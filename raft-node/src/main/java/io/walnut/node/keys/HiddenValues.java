@@ -13,6 +13,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.machine.LogStateMachine;
+import io.walnut.wal.record.BatchView;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
@@ -47,8 +48,17 @@ public final class HiddenValues {
     private final KeyIndex keys;
     private final Environment environment;
 
-    /** The newest record of a key in its partition. */
-    public record Candidate(long offset, ByteBuffer key, boolean isValue) {}
+    /**
+     * The newest record of a key in its partition.
+     *
+     * @param outlastsCopies whether it must stay while another partition has a {@linkplain BatchView#isRedundant redundant copy} of a delete,
+     *     because it may be the only delete that the readers of the topic get
+     */
+    public record Candidate(long offset, ByteBuffer key, boolean isValue, boolean outlastsCopies) {
+        public Candidate(long offset, ByteBuffer key, boolean isValue) {
+            this(offset, key, isValue, false);
+        }
+    }
 
     private record Hashed(KeyHash hash, Candidate record) {}
 
@@ -198,9 +208,10 @@ public final class HiddenValues {
         RecordScan.Visitor compare = (offset, value, _) -> {
             Candidate own = byOffset.get(offset);
             if (own != null
-                    && !value.deletes()
                     && own.key.equals(value.key())
-                    && isAfter(logId, own, WriteOrder.of(pages, otherId, offset, true))) {
+                    && (value.deletes()
+                            ? own.outlastsCopies && value.isRedundant()
+                            : isAfter(logId, own, WriteOrder.of(pages, otherId, offset, true)))) {
                 found.accept(own, offset);
             }
             return true;

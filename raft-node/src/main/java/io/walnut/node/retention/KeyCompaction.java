@@ -263,7 +263,10 @@ final class KeyCompaction {
         } else if (key != null && !isSuperseded && candidates != null) {
             candidateBytes += key.remaining() + KEY_OVERHEAD_BYTES;
             candidates.add(new HiddenValues.Candidate(
-                    offset, ByteBuffer.allocate(key.remaining()).put(key).flip(), !record.deletes()));
+                    offset,
+                    ByteBuffer.allocate(key.remaining()).put(key).flip(),
+                    !record.deletes(),
+                    !record.isRedundant()));
             if (candidateBytes >= bounds.keyBytes / 2) {
                 judgeCandidates();
             }

@@ -118,15 +118,16 @@ record RemovalRules(Model model) {
         }
     }
 
-    /** partitions.md: a compaction "keeps a delete [...] while another partition has an older value". Bug: deletes-stay-for-ever. */
+    /** partitions.md: a compaction "keeps a delete [...] while another partition has an older value", or a copy of the delete. Bug: deletes-stay-for-ever. */
     private boolean hidesAValue(ModelRecord record) {
         return record.payload.key() != null
                 && model.topics.partitionsWith(record.log).stream()
                         .filter(other -> !other.equals(record.log) && other.findsKeys())
                         .flatMap(other -> other.newest(record.payload.key(), model.index()).stream())
                         .anyMatch(older -> older.isLive()
-                                && older.payload.value() != null
-                                && older.appendedIndex <= record.appendedIndex);
+                                && (older.payload.value() != null
+                                        ? older.appendedIndex <= record.appendedIndex
+                                        : older.redundant && !record.redundant));
     }
 
     private static boolean exceeds(long value, long limit) {
@@ -156,6 +157,23 @@ record RemovalRules(Model model) {
                 && record.log.newest(record.payload.key(), model.index()).orElseThrow().offset > record.offset;
     }
 
+    /** The readers of a topic skip the copy, so they would get the value before it, and no delete. */
+    private void requireNoCopy(ModelRecord delete) {
+        if (delete.redundant
+                || !model.topics.isDeclared(delete.log)
+                || model.topics.redeclaredIndex(delete.log) > delete.appendedIndex) {
+            return;
+        }
+        model.topics.partitionsWith(delete.log).stream()
+                .filter(other ->
+                        other.findsKeys() && other.deletions().findAny().isEmpty())
+                .flatMap(other -> other.newest(delete.payload.key(), model.index()).stream())
+                .forEach(copy -> check(
+                        !copy.redundant || !copy.isLive() || copy.appendedIndex != delete.appendedIndex,
+                        "a reader of a topic gets each delete",
+                        () -> delete + " is gone before " + copy));
+    }
+
     private void compacted(ModelRecord record, long beganMs) {
         ModelLog log = record.log;
         String key = record.payload.key();
@@ -167,6 +185,7 @@ record RemovalRules(Model model) {
             record.inTablesUntilMs = Math.min(record.expiresMs(), beganMs + log.settingOrDay(Setting.KEEP_DELETES_MS));
         }
         if (key != null && !isSuperseded(record)) {
+            requireNoCopy(record);
             for (ModelRecord older :
                     log.records.subMap(log.start, record.offset).values()) {
                 if (key.equals(older.payload.key())) {

@@ -431,6 +431,35 @@ class GrowthOrderTest {
         assertEachKeyWasDeletedOnce(handled);
         assertThat(records(topic.read(Map.of("deleted/0", 0L)), Integer.MAX_VALUE))
                 .hasSize(end.get("deleted/0").intValue());
+        PartitionedLog one = walnut.partitioned("deleted/1");
+        int count = end.get("deleted/1").intValue();
+        assertThat(records(one.read(one.offsets(OffsetSelector.START)), Integer.MAX_VALUE))
+                .hasSize(count);
+        assertThat(records(one.tail(Map.of(), options -> options), count)).hasSize(count);
+    }
+
+    @Test
+    void aDeleteOutlastsItsCopy() {
+        PartitionedLog topic = walnut.partitioned("outlast");
+        var settings = LogSettings.KEEP_ALL.withCompactByKey(true).withKeepDeletes(Duration.ofMillis(1));
+        topic.create(2, settings);
+        byte[] key = "k0".getBytes(UTF_8);
+        String former = topic.partition(key).name();
+        var _ = topic.append(Record.of(key, key));
+        var _ = walnut.alter(former, settings.withMinCompactionLag(Duration.ofDays(1)));
+        topic.grow(3);
+        String home = topic.partition(key).name();
+        var _ = topic.append(Record.delete(key));
+        var _ = walnut.append(home, Record.delete(new byte[1]));
+
+        await("a later delete is gone", () -> {
+            walnut.compact(home);
+            return records(topic.read(Map.of(home, 1L)), 1).isEmpty();
+        });
+
+        assertThat(records(topic.read(topic.offsets(OffsetSelector.START)), 3))
+                .map(StoredRecord::isDelete)
+                .containsExactly(false, true);
     }
 
     @Test

@@ -166,7 +166,11 @@ public final class AppendOperations {
     /** Returns the quota use of a batch that can be appended without blocking or long work, and null for any other batch. */
     Quotas.@Nullable Use useIfQuick(NewBatch batch) {
         LogInfo log = replica.find(batch.log()).orElse(null);
-        if (log == null || !batch.fits(log) || batch.sizeBytes() > QUICK_BYTES || batch.copies() > 0 || routes.outdated(batch).isPresent()) {
+        if (log == null
+                || !batch.fits(log)
+                || batch.sizeBytes() > QUICK_BYTES
+                || batch.copies() > 0
+                || routes.outdated(batch).isPresent()) {
             return null;
         }
         Quotas.Use use = use(batch, log);
@@ -474,7 +478,11 @@ public final class AppendOperations {
                 : check(batch, transcoder, policy);
         if (batch.copies() > 0
                 && policy.findsKeys()
-                && replica.logs().boundaries(log.id()).last() > 0) {
+                && replica.logs().boundaries(log.id()).last() > 0
+                && replica.topics()
+                        .of(log.name())
+                        .filter(topic -> topic.state().declared())
+                        .isPresent()) {
             PlainBatch marked = CopiedDeletes.mark(replica, log, batch, wait.lookupDeadlineNanos(call));
             checked = check(marked, batch.count(), new BatchCheck(limits, policy), policy);
         }

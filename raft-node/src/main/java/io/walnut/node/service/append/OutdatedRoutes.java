@@ -6,7 +6,6 @@ import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.command.Command;
@@ -63,7 +62,8 @@ final class OutdatedRoutes {
         } catch (ServiceException e) {
             // The boundary may have been added, but the batches were not.
         }
-        throw ServiceException.unavailable("the topic has grown, and the leader cannot order the records now; try again");
+        throw ServiceException.unavailable(
+                "the topic has grown, and the leader cannot order the records now; try again");
     }
 
     /** Does not block. The result completes when the batches, which have been applied, lie before a boundary if they need one. */
@@ -85,8 +85,8 @@ final class OutdatedRoutes {
 
     private CompletableFuture<Boolean> addBoundaries(List<NewBatch> batches) {
         Map<Long, CompletableFuture<Boolean>> byTopic = new HashMap<>();
-        batches.forEach(
-                batch -> outdated(batch).ifPresent(topic -> byTopic.computeIfAbsent(topic.id(), _ -> request(topic))));
+        batches.forEach(batch ->
+                outdated(batch).ifPresent(topic -> byTopic.computeIfAbsent(topic.id(), _ -> request(topic))));
         return byTopic.values().stream()
                 .reduce(CompletableFuture.completedFuture(true), (a, b) -> a.thenCombine(b, Boolean::logicalAnd));
     }
@@ -124,7 +124,8 @@ final class OutdatedRoutes {
             return CompletableFuture.completedFuture(true);
         }
         try {
-            return leader.change(new Command.GrowSeries(leader.nowMs(), new LogSeries(topic.name(), topic.id(), size), size));
+            return leader.change(
+                    new Command.GrowSeries(leader.nowMs(), new LogSeries(topic.name(), topic.id(), size), size));
         } catch (ServiceException e) {
             return CompletableFuture.failedFuture(e);
         }

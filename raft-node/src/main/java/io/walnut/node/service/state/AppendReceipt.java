@@ -13,8 +13,15 @@ import io.walnut.wal.logs.command.Command.AppendItem;
  * @param outdatedRoute whether a batch of the request was routed by a number of partitions that its topic no longer has
  */
 public record AppendReceipt(
-        long firstOffset, long nextOffset, long timestampMs, boolean duplicate, long token, long logId, boolean outdatedRoute) {
-    public AppendReceipt(long firstOffset, long nextOffset, long timestampMs, boolean duplicate, long token, long logId) {
+        long firstOffset,
+        long nextOffset,
+        long timestampMs,
+        boolean duplicate,
+        long token,
+        long logId,
+        boolean outdatedRoute) {
+    public AppendReceipt(
+            long firstOffset, long nextOffset, long timestampMs, boolean duplicate, long token, long logId) {
         this(firstOffset, nextOffset, timestampMs, duplicate, token, logId, false);
     }
 

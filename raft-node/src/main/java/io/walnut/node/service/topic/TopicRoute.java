@@ -69,7 +69,10 @@ public record TopicRoute(
                 .withLogId(batch.logId())
                 .withKeys(
                         (partition == conditional ? batch.keys() : batch.keys().withoutCondition())
-                                .withTopic(scope == null ? null : new NewBatch.TopicPart(part.copies, scope.key(), series.count())))));
+                                .withTopic(
+                                        scope == null
+                                                ? null
+                                                : new NewBatch.TopicPart(part.copies, scope.key(), series.count())))));
         return parts;
     }
 

@@ -94,8 +94,7 @@ public final class TopicRouter {
         }
     }
 
-    public TopicRouter(
-            LogReplica replica, LogLookup lookup, BoundedWait wait, AppendOperations appends) {
+    public TopicRouter(LogReplica replica, LogLookup lookup, BoundedWait wait, AppendOperations appends) {
         this.replica = replica;
         this.lookup = lookup;
         this.wait = wait;
