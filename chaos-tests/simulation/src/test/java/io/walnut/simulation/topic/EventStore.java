@@ -274,6 +274,7 @@ public final class EventStore implements Activity {
                     reply.code() != Code.OFFSET_TRIMMED
                             || Stream.concat(before.stream(), model.logsOf(name).stream())
                                     .anyMatch(EventStore::hasRemovedRecords)
+                            || (after != null && after.wentWithAPartition(model))
                             || topic.logs().stream()
                                     .anyMatch(log -> log.deletions().findAny().isPresent()),
                     "each error has a reason",
