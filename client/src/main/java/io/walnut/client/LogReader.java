@@ -153,6 +153,10 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
         return fetcher.lastBoundary();
     }
 
+    String lastSender() {
+        return fetcher.lastSender();
+    }
+
     private @Nullable StoredRecord take() {
         StoredRecord record = fetcher.poll();
         if (record != null) {

@@ -86,6 +86,8 @@ final class RecordFetcher {
     /** The highest number of a topic's last boundary that a message has had. */
     private long lastBoundary;
 
+    private String lastSender = "";
+
     private volatile long endOffset = -1;
     private volatile boolean closed;
     private volatile boolean clientClosed;
@@ -126,6 +128,11 @@ final class RecordFetcher {
 
     long lastBoundary() {
         return lastBoundary;
+    }
+
+    /** Returns the node that has sent the last message. */
+    String lastSender() {
+        return lastSender;
     }
 
     /** Makes {@link #fetch} return, and makes this the end of the reader. */
@@ -361,6 +368,7 @@ final class RecordFetcher {
                     + " now has another log of that name");
         }
         logId = message.getLogId();
+        lastSender = endpoint;
         lastBoundary = Math.max(lastBoundary, message.getLastBoundary());
         long before = received.next();
         try {

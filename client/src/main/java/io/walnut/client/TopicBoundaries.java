@@ -2,6 +2,7 @@ package io.walnut.client;
 
 import io.walnut.protocol.v1.FindBoundariesRequest;
 import io.walnut.protocol.v1.FindBoundariesResponse;
+import io.walnut.protocol.v1.Freshness;
 import io.walnut.protocol.v1.ReadConsistency;
 import io.walnut.protocol.v1.TopicServiceGrpc;
 import java.util.Collections;
@@ -16,9 +17,11 @@ import org.jspecify.annotations.Nullable;
  * LogReader#lastBoundary} rises.
  *
  * @param partitions by name; only those that have a boundary
+ * @param size the number of all partitions
+ * @param last the number of the last boundary
  */
-record TopicBoundaries(Map<String, FindBoundariesResponse.Partition> partitions) {
-    static final TopicBoundaries NONE = new TopicBoundaries(Map.of());
+record TopicBoundaries(Map<String, FindBoundariesResponse.Partition> partitions, int size, long last) {
+    static final TopicBoundaries NONE = new TopicBoundaries(Map.of(), 0, 0);
 
     /** The number and the offset of the boundary after the newest records. */
     static final long FUTURE = Long.MAX_VALUE;
@@ -40,10 +43,27 @@ record TopicBoundaries(Map<String, FindBoundariesResponse.Partition> partitions)
                 .build();
         var caller = new RetryingCaller(cluster);
         Map<String, FindBoundariesResponse.Partition> partitions = new LinkedHashMap<>();
-        (pinned == null ? caller.call(method, request) : caller.callAt(method, request, pinned))
-                .getPartitionsList()
-                .forEach(partition -> partitions.put(partition.getLog(), partition));
-        return new TopicBoundaries(partitions);
+        FindBoundariesResponse answer =
+                pinned == null ? caller.call(method, request) : caller.callAt(method, request, pinned);
+        answer.getPartitionsList().forEach(partition -> partitions.put(partition.getLog(), partition));
+        return new TopicBoundaries(partitions, answer.getPartitionCount(), answer.getLastBoundary());
+    }
+
+    /** Asks the node that serves a reader, and the leader only if that node cannot tell. A read that accepts stale records needs no leader. */
+    static TopicBoundaries fetchFor(ClusterAccess cluster, String log, ReadOptions options, String node, long seen) {
+        if (options.endpoint().isEmpty() && !options.freshness.equals(Freshness.getDefaultInstance())) {
+            try {
+                TopicBoundaries found = fetch(cluster, log, "", node);
+                if (found.last >= seen) {
+                    return found;
+                }
+            } catch (WalnutException e) {
+                if (!e.retryable()) {
+                    throw e;
+                }
+            }
+        }
+        return fetch(cluster, log, "", options.endpoint().orElse(null));
     }
 
     /** Returns the number of the first boundary that follows the record at an offset. */

@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -17,6 +18,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,6 +55,10 @@ public final class TopicReader implements AutoCloseable {
         long delivered;
         long gapsEnd;
 
+        /** Asks on behalf of the partition's open reader. */
+        @Nullable
+        Supplier<TopicBoundaries> boundaries;
+
         Progress(ReadOptions options) {
             this.options = options;
             this.offset = options.from();
@@ -84,6 +90,7 @@ public final class TopicReader implements AutoCloseable {
     private final BlockingQueue<Delivery> deliveries = new ArrayBlockingQueue<>(4, true);
     private final Deque<TopicRecord> received = new ArrayDeque<>();
     private int unfinished;
+    private volatile int topicSize;
     private volatile @Nullable Thread watcher;
     private @Nullable RuntimeException failure;
     private volatile boolean closed;
@@ -235,25 +242,33 @@ public final class TopicReader implements AutoCloseable {
     private void start(String log) {
         Progress progress = opened.get(log);
         if (progress == null) {
-            progress = new Progress(options.apply(log).asPartOfTopic(this::readsWholeTopic));
+            progress = new Progress(options.apply(log));
             opened.put(log, progress);
             offsets.put(log, progress.offset);
         }
         start(log, progress);
     }
 
-    private boolean readsWholeTopic() {
-        try {
-            List<String> logs = topic.routing.logs();
-            return !logs.contains(topic.name()) && (tail || chosen.containsAll(logs));
-        } catch (WalnutException.PermissionDenied e) {
-            return false;
-        }
+    /** Asks for the size of the topic once. If that grows later, the next read gets the originals of the skipped deletes. */
+    private boolean readsWholeTopic(Supplier<TopicBoundaries> fetch) {
+        int known = topicSize == 0 && !tail ? fetch.get().size() : topicSize;
+        topicSize = known;
+        return tail
+                || IntStream.range(0, Math.max(1, known))
+                        .allMatch(number -> chosen.contains(topic.name() + "/" + number));
+    }
+
+    private Supplier<TopicBoundaries> boundariesOf(String log, LogReader reader, ReadOptions given) {
+        return () -> TopicBoundaries.fetchFor(walnut.cluster, log, given, reader.lastSender(), reader.lastBoundary());
     }
 
     private void start(String log, Progress progress) {
         order.advance(log, progress.offset);
-        LogReader reader = tail ? walnut.tail(log, progress.rest()) : walnut.read(log, progress.rest());
+        ReadOptions rest = progress.rest()
+                .asPartOfTopic(() ->
+                        !log.equals(topic.name()) && readsWholeTopic(Objects.requireNonNull(progress.boundaries)));
+        LogReader reader = tail ? walnut.tail(log, rest) : walnut.read(log, rest);
+        progress.boundaries = boundariesOf(log, reader, progress.options);
         Thread thread = ClientThreads.light("walnut-reader-" + log, () -> forward(log, reader, progress));
         running.put(reader, thread);
         unfinished++;
@@ -307,8 +322,7 @@ public final class TopicReader implements AutoCloseable {
     /** Returns false if a read has come to a boundary before the last of the records. */
     private boolean deliver(String log, List<StoredRecord> records, long lastBoundary, Progress progress)
             throws InterruptedException {
-        Supplier<TopicBoundaries> fetch = () -> TopicBoundaries.fetch(
-                walnut.cluster, log, "", progress.options.endpoint().orElse(null));
+        Supplier<TopicBoundaries> fetch = Objects.requireNonNull(progress.boundaries);
         for (List<StoredRecord> rest = records; !rest.isEmpty(); ) {
             order.learn(lastBoundary, fetch);
             progress.offset = rest.get(0).offset();

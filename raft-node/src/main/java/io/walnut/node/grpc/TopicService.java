@@ -262,12 +262,15 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
     @Override
     public void findBoundaries(FindBoundariesRequest request, StreamObserver<FindBoundariesResponse> client) {
         errors.answer(client, () -> {
-            var response = FindBoundariesResponse.newBuilder();
-            for (TopicOperations.BoundariesAfter found : topics.boundaries(
+            TopicOperations.FoundBoundaries all = topics.boundaries(
                     CallContexts.current(),
                     request.getLog(),
                     request.getCursor(),
-                    ReadStream.consistency(request.getConsistency()))) {
+                    ReadStream.consistency(request.getConsistency()));
+            var response = FindBoundariesResponse.newBuilder()
+                    .setPartitionCount(all.size())
+                    .setLastBoundary(all.last());
+            for (TopicOperations.BoundariesAfter found : all.partitions()) {
                 var partition =
                         response.addPartitionsBuilder().setLog(found.log()).setOffset(found.offset());
                 found.ends().forEach(end -> partition.addNumbers(end.number()).addEndOffsets(end.endOffset()));

@@ -17,6 +17,7 @@ import io.walnut.client.TopicRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.client.Worker;
+import io.walnut.node.Members;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -32,6 +33,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -436,6 +438,41 @@ class GrowthOrderTest {
         assertThat(records(one.read(one.offsets(OffsetSelector.START)), Integer.MAX_VALUE))
                 .hasSize(count);
         assertThat(records(one.tail(Map.of(), options -> options), count)).hasSize(count);
+    }
+
+    @Test
+    void aReadThatAcceptsStaleRecordsNeedsNoLeader(@TempDir Path directory) throws Exception {
+        try (Members members = new Members(2)) {
+            for (int n = 1; n <= 2; n++) {
+                members.start(n, members.config(n, directory.resolve("n" + n), Map.of()));
+            }
+            members.awaitReady();
+            byte[] key = "k0".getBytes(UTF_8);
+            Map<String, Long> start = Map.of("t/0", 0L, "t/1", 0L, "t/2", 0L);
+            try (Walnut client = Walnut.connect(members.endpoint(1))) {
+                PartitionedLog topic = client.partitioned("t");
+                topic.create(2, LogSettings.KEEP_ALL.withCompactByKey(true).withMinCompactionLag(Duration.ofDays(1)));
+                var _ = topic.append(Record.of(key, key));
+                topic.grow(3);
+                long token = topic.append(Record.delete(key)).token();
+                ReadOptions applied =
+                        ReadOptions.from(0).at(members.endpoint(1)).after(token);
+                assertThat(topic.get(key, applied)).isEmpty();
+                assertThat(topic.get(key, applied.notOlderThan(Duration.ofHours(1)))).isEmpty(); // notes when the node was current
+            }
+            members.stop(2);
+
+            try (Walnut client = Walnut.connect(members.endpoint(1))) {
+                List<UnaryOperator<ReadOptions>> kinds = List.of(
+                        options -> options.at(members.endpoint(1)),
+                        options -> options.notOlderThan(Duration.ofHours(1)));
+                for (UnaryOperator<ReadOptions> kind : kinds) {
+                    assertThat(records(client.partitioned("t").read(start, kind), 3))
+                            .map(StoredRecord::isDelete)
+                            .containsExactly(false, true);
+                }
+            }
+        }
     }
 
     @Test

@@ -68,6 +68,9 @@ public final class TopicOperations {
     /** The boundaries of a partition that follow an offset. */
     public record BoundariesAfter(String log, long offset, List<Boundaries.Boundary> ends) {}
 
+    /** The size of a topic, the number of its last boundary, and the boundaries of its partitions. */
+    public record FoundBoundaries(int size, long last, List<BoundariesAfter> partitions) {}
+
     public TopicOperations(
             LogReplica replica,
             LogLeader leader,
@@ -277,14 +280,14 @@ public final class TopicOperations {
      *
      * @param cursor the boundaries that this cursor has reached are left out; empty for all
      */
-    public List<BoundariesAfter> boundaries(CallContext call, String log, String cursor, Consistency consistency)
+    public FoundBoundaries boundaries(CallContext call, String log, String cursor, Consistency consistency)
             throws ServiceException {
         return calls.run(call, ServiceOperation.READ, log, () -> {
             LogInfo _ = lookup.find(call, log, Command.ANY_LOG, consistency);
             KnownTopic topic = replica.topics().of(log).orElse(null);
             List<BoundariesAfter> found = new ArrayList<>();
             if (topic == null) {
-                return found;
+                return new FoundBoundaries(0, 0, found);
             }
             call.reserve((long) RequestMemory.PARTITION_BYTES * topic.partitions());
             List<Boundaries> all = replica.topics().boundaries(topic.name());
@@ -298,7 +301,8 @@ public final class TopicOperations {
                     found.add(new BoundariesAfter(name, offset, ends));
                 }
             }
-            return found;
+            return new FoundBoundaries(
+                    all.size(), all.isEmpty() ? 0 : all.getFirst().last(), found);
         });
     }
 
