@@ -18,10 +18,18 @@ import java.util.zip.CRC32C;
  * @param generation that of the log, or of partition 0
  * @param logId the log with the key's newest record, or 0 if it has none
  * @param offset that of the newest record, or 0
+ * @param valueCrc the CRC32C of the key's value, or 0. A cluster that goes back to older volumes keeps its history id
  * @param seenLsn {@link #PRESENT}, or for an absent key, the entry up to which the reader has seen all records
  */
 public record KeyVersion(
-        long cluster, long scope, long generation, long logId, long offset, long seenLsn, ByteBuffer key) {
+        long cluster,
+        long scope,
+        long generation,
+        long logId,
+        long offset,
+        long valueCrc,
+        long seenLsn,
+        ByteBuffer key) {
     /** The record of a present key identifies it, so its version is the same for all readers. */
     public static final long PRESENT = -2;
 
@@ -38,7 +46,7 @@ public record KeyVersion(
 
     /** Returns a version of the same key that no condition accepts. */
     public KeyVersion outdated() {
-        return new KeyVersion(cluster, scope, -1, logId, offset, seenLsn, key);
+        return new KeyVersion(cluster, scope, -1, logId, offset, valueCrc, seenLsn, key);
     }
 
     /** Returns a text that is valid in a URL, in an entity tag and in a shell. */
@@ -48,7 +56,7 @@ public record KeyVersion(
         try {
             out.writeUInt32NoTag(FORMAT);
             out.writeFixed64NoTag(cluster);
-            for (long number : new long[] {scope, generation, logId, offset, seenLsn}) {
+            for (long number : new long[] {scope, generation, logId, offset, valueCrc, seenLsn}) {
                 out.writeSInt64NoTag(number);
             }
             out.writeBytesNoTag(ByteString.copyFrom(key()));
@@ -71,6 +79,7 @@ public record KeyVersion(
             if (in.readUInt32() == FORMAT) {
                 var version = new KeyVersion(
                         in.readFixed64(),
+                        in.readSInt64(),
                         in.readSInt64(),
                         in.readSInt64(),
                         in.readSInt64(),

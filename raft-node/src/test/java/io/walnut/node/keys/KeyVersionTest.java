@@ -13,8 +13,8 @@ class KeyVersionTest {
         for (int round = 0; round < 2000; round++) {
             byte[] key = new byte[random.nextInt(1 + random.nextInt(300))];
             random.nextBytes(key);
-            long[] n = random.longs(6).map(each -> each >> random.nextInt(64)).toArray();
-            var version = new KeyVersion(n[0], n[1], n[2], n[3], n[4], n[5], ByteBuffer.wrap(key));
+            long[] n = random.longs(7).map(each -> each >> random.nextInt(64)).toArray();
+            var version = new KeyVersion(n[0], n[1], n[2], n[3], n[4], n[5], n[6], ByteBuffer.wrap(key));
             String text = version.text();
             assertThat(text).matches("A[\\w-]+");
             assertThat(KeyVersion.parse(text)).hasValue(version);

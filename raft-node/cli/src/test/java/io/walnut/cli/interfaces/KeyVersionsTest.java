@@ -99,6 +99,38 @@ class KeyVersionsTest {
     }
 
     @Test
+    void aVersionFailsForAnotherValueAtItsOffsetInAnOlderCopyOfTheDisk(@TempDir Path directory) throws Exception {
+        Path newer = directory.resolve("newer");
+        Path older = directory.resolve("older");
+        try (Members members = new Members(1)) {
+            members.start(1, members.config(1, newer, Map.of()));
+            try (Walnut client = Walnut.connect(members.endpoints())) {
+                var _ = client.createLog("accounts", INDEXED);
+            }
+            members.stop(1);
+            assertThat(new ProcessBuilder("cp", "-a", newer.toString(), older.toString())
+                            .start()
+                            .waitFor())
+                    .isZero();
+
+            members.start(1, members.config(1, newer, Map.of()));
+            String lost;
+            try (Walnut client = Walnut.connect(members.endpoints())) {
+                client.append("accounts", put("k", "90"));
+                lost = client.getVersioned("accounts", KEY).version();
+            }
+            members.stop(1);
+
+            members.start(1, members.config(1, older, Map.of()));
+            try (Walnut client = Walnut.connect(members.endpoints())) {
+                client.append("accounts", put("k", "500"));
+                assertThatThrownBy(() -> client.append("accounts", AppendCondition.keyUnchanged(lost), put("k", "80")))
+                        .isInstanceOf(WalnutException.KeyMismatch.class);
+            }
+        }
+    }
+
+    @Test
     void anOpenTransactionSpoilsOnlyTheVersionsOfItsOwnKeys() throws Exception {
         walnut.partitioned("open").create(2, INDEXED);
         Map<String, Object> settings =

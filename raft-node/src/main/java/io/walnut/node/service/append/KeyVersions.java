@@ -9,6 +9,8 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.record.BatchView;
+import io.walnut.wal.record.MalformedRecordException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -117,8 +119,19 @@ public final class KeyVersions {
                         start.generation,
                         newest == null ? 0 : newest.log().id(),
                         newest == null ? 0 : newest.offset(),
+                        newest == null ? 0 : valueCrc(newest),
                         newest != null && newest.live() ? KeyVersion.PRESENT : seenLsn(start, logs, key, deadlineNanos),
                         key.duplicate()));
+    }
+
+    /** Not the checksum of the record, whose encoding can change when it is archived. */
+    private static long valueCrc(TopicKeys.Write write) {
+        BatchView record = new BatchView().over(write.write().record().bytes());
+        try {
+            return write.live() && record.next() ? BatchCheck.crc32c(record.value()) : 0;
+        } catch (MalformedRecordException e) {
+            return 0;
+        }
     }
 
     /** Returns whether nothing has been written to a key between a version and a lookup. */
