@@ -404,7 +404,9 @@ class GrowthOrderTest {
         write(topic, 0);
         topic.grow(4);
         for (int key = 0; key < KEYS; key++) { // the client copies some deletes, and the leader the others
-            if (key % 2 == 0) {
+            if (key % 3 == 1) {
+                var _ = walnut.appendAll(topic.split(List.of(Record.delete(("k" + key).getBytes(UTF_8)))));
+            } else if (key % 3 == 0) {
                 var _ = topic.append(Record.delete(("k" + key).getBytes(UTF_8)));
             } else {
                 String line = "{\"key\":\"k" + key + "\",\"delete\":true}";
@@ -458,7 +460,8 @@ class GrowthOrderTest {
                 ReadOptions applied =
                         ReadOptions.from(0).at(members.endpoint(1)).after(token);
                 assertThat(topic.get(key, applied)).isEmpty();
-                assertThat(topic.get(key, applied.notOlderThan(Duration.ofHours(1)))).isEmpty(); // notes when the node was current
+                assertThat(topic.get(key, applied.notOlderThan(Duration.ofHours(1))))
+                        .isEmpty(); // notes when the node was current
             }
             members.stop(2);
 

@@ -169,7 +169,6 @@ public final class AppendOperations {
         if (log == null
                 || !batch.fits(log)
                 || batch.sizeBytes() > QUICK_BYTES
-                || batch.copies() > 0
                 || routes.outdated(batch).isPresent()) {
             return null;
         }
@@ -227,7 +226,7 @@ public final class AppendOperations {
     private CompletableFuture<AppendReceipt> submit(
             CallContext call, NewBatch batch, Quotas.Use use, @Nullable TracedAppend traced, Runnable admitted)
             throws ServiceException {
-        AppendItem item = item(call, batch, use);
+        AppendItem item = item(call, batch, use, CopiedDeletes.NONE);
         if (batch.hasConditionOnTopic()) {
             var result = (Result.Appends) wait.forChange(
                     call, leader.apply(new Command.Transaction(leader.nowMs(), List.of(item), List.of())));
@@ -341,10 +340,21 @@ public final class AppendOperations {
             long bytes)
             throws ServiceException {
         List<AppendItem> items = new ArrayList<>(batches.size());
-        for (int i = 0; i < batches.size(); i++) {
-            items.add(item(call, batches.get(i), uses.get(i)));
+        var copies = CopiedDeletes.find(replica, batches, wait.lookupDeadlineNanos(call));
+        long marksBytes = 0;
+        for (NewBatch batch : batches) {
+            items.add(item(call, batch, uses.get(items.size()), copies));
+            marksBytes +=
+                    copies.concerns(batch) ? Math.max(0, items.getLast().bytes().remaining() - batch.sizeBytes()) : 0;
+        }
+        if (marksBytes > 0
+                && bytes + marksBytes > (bytes > limits.entryBytes() ? largestBatchBytes : limits.entryBytes())) {
+            throw ServiceException.tooLarge("the batches have " + (bytes + marksBytes)
+                    + " bytes together, with the marks for their copies of deletes; the limit of this cluster is "
+                    + limits.entryBytes() + " (limits.entry-size): append less at once");
         }
         if (bytes
+                        + marksBytes
                         + items.stream()
                                 .mapToLong(item ->
                                         Command.FLAGS_BYTES + item.keys().sizeBytes())
@@ -425,8 +435,7 @@ public final class AppendOperations {
                     + Command.CONDITION_BYTES
                     + (batch.hasKeys() ? KeyChecks.MAX_BYTES : 0)
                     + KeyChecks.Versions.sizeBytes(batch.keys().versions().size())
-                    + (batch.keys().topic() == null ? 0 : KeyChecks.MAX_TOPIC_BYTES + 1)
-                    + (long) CopiedDeletes.MARK_BYTES * batch.copies();
+                    + (batch.keys().topic() == null ? 0 : KeyChecks.MAX_TOPIC_BYTES + 1);
         }
         // A single batch translated from Kafka has its own limit instead of the configured ones, just as when it is
         // appended alone.
@@ -465,7 +474,8 @@ public final class AppendOperations {
         return uses;
     }
 
-    private AppendItem item(CallContext call, NewBatch batch, Quotas.Use use) throws ServiceException {
+    private AppendItem item(CallContext call, NewBatch batch, Quotas.Use use, CopiedDeletes copies)
+            throws ServiceException {
         LogInfo log = use.log();
         LogPolicy policy = use.policy();
         NewBatch.Transcoder transcoder = batch.transcoder();
@@ -476,15 +486,9 @@ public final class AppendOperations {
                         new BatchCheck(limits, policy),
                         policy)
                 : check(batch, transcoder, policy);
-        if (batch.copies() > 0
-                && policy.findsKeys()
-                && replica.logs().boundaries(log.id()).last() > 0
-                && replica.topics()
-                        .of(log.name())
-                        .filter(topic -> topic.state().declared())
-                        .isPresent()) {
-            PlainBatch marked = CopiedDeletes.mark(replica, log, batch, wait.lookupDeadlineNanos(call));
-            checked = check(marked, batch.count(), new BatchCheck(limits, policy), policy);
+        ByteBuffer sent = checked.plain; // a repeat is recognized by the records as they were sent
+        if (copies.concerns(batch)) {
+            checked = check(copies.mark(batch), batch.count(), new BatchCheck(limits, policy), policy);
         }
         NewBatch.Stamp producer = batch.producer();
         if (producer != null) {
@@ -523,7 +527,7 @@ public final class AppendOperations {
                 batch.writerEpoch(),
                 producer != null && producer.transactional(),
                 replica.stateVersion() >= StateVersion.RECORD_TIMES ? checked.times : RecordTimes.UNKNOWN,
-                checked.plain == null ? KeyChecks.NONE : keys.checks(call, batch, checked.plain, log, policy));
+                sent == null ? KeyChecks.NONE : keys.checks(call, batch, sent, log, policy));
     }
 
     /**

@@ -1,54 +1,116 @@
 package io.walnut.node.service.append;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import io.walnut.node.batch.PlainBatch;
+import io.walnut.node.keys.KeyPartitions;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.state.LogReplica;
+import io.walnut.protocol.v1.Record;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.wal.logs.Boundaries;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.MalformedRecordException;
+import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 
 /**
- * Marks the copies of deletes that a consumer of the whole topic must skip. Such a copy has no order with later values of its key, which go
- * to another partition. It is only marked if a boundary puts the value that it deletes ahead of the original. See ADR 48.
+ * Marks the copies of deletes in an atomic append that a consumer of the whole topic must skip. Such a copy has no order with later values
+ * of its key, which go to the key's home partition. It is only marked if a boundary puts the value that it deletes ahead of the original.
+ * See ADR 48. For one thread.
  */
 final class CopiedDeletes {
-    /** The field, and a longer length of the record. */
-    static final int MARK_BYTES = 3;
+    static final CopiedDeletes NONE = new CopiedDeletes(Map.of());
 
-    private CopiedDeletes() {}
+    /** The keys whose deletes get a mark, by the names of the partitions. */
+    private final Map<String, Set<ByteBuffer>> marked;
 
-    /** Returns a valid batch with the marks. The other records keep their bytes. Blocks to look keys up. */
-    static PlainBatch mark(LogReplica replica, LogInfo log, NewBatch batch, long deadlineNanos)
-            throws ServiceException {
-        ByteBuffer records = batch.records().slice();
-        Boundaries boundaries = replica.logs().boundaries(log.id());
+    private CopiedDeletes(Map<String, Set<ByteBuffer>> marked) {
+        this.marked = marked;
+    }
+
+    /** Blocks to look keys up, if the batches have copies. */
+    static CopiedDeletes find(LogReplica replica, List<NewBatch> batches, long deadlineNanos) throws ServiceException {
+        Map<String, Set<ByteBuffer>> deleted = new HashMap<>();
+        Map<String, KnownTopic> topics = new HashMap<>();
+        for (NewBatch batch : batches.size() > 1 ? batches : List.<NewBatch>of()) {
+            replica.topics()
+                    .of(batch.log())
+                    .filter(topic -> batch.transcoder() == null
+                            && topic.state().declared()
+                            && replica.logs().boundaries(topic.id()).last() > 0
+                            && replica.logs().policy(topic.id()).compactByKey())
+                    .ifPresent(topic -> {
+                        topics.put(batch.log(), topic);
+                        deleted.put(batch.log(), deletedKeys(batch));
+                    });
+        }
+        Map<String, Set<ByteBuffer>> marked = new HashMap<>();
+        for (var each : topics.entrySet()) {
+            KnownTopic topic = each.getValue();
+            LogInfo log = replica.find(each.getKey()).orElseThrow(() -> ServiceException.deleted(each.getKey()));
+            for (ByteBuffer key : deleted.getOrDefault(log.name(), Set.of())) {
+                int home = KeyPartitions.home(key, topic.partitions());
+                if (home != LogName.partitionNumber(log.name())
+                        && deleted.getOrDefault(topic.partition(home), Set.of()).contains(key)
+                        && replica.logs().policy(log.id()).compactByKey()
+                        && !hasValueAfterLastBoundary(replica, log, key, deadlineNanos)) {
+                    marked.computeIfAbsent(log.name(), _ -> new HashSet<>()).add(key);
+                }
+            }
+        }
+        return new CopiedDeletes(marked);
+    }
+
+    /** Returns the keys that a batch deletes. A malformed batch is refused later. */
+    private static Set<ByteBuffer> deletedKeys(NewBatch batch) {
+        Set<ByteBuffer> keys = new HashSet<>();
         try {
-            int ownBytes = 0;
-            BatchView own = new BatchView().over(records);
-            for (int left = batch.count() - batch.copies(); left > 0 && own.skip(); left--) {
-                ownBytes = own.end();
+            for (BatchView record = new BatchView().over(batch.records()); record.next(); ) {
+                if (record.deletes()) {
+                    keys.add(record.key());
+                }
             }
-            var copies = RecordBatch.parseFrom(records.slice(ownBytes, records.limit() - ownBytes)).toBuilder();
-            for (var copy : copies.getRecordsBuilderList()) {
-                copy.setRedundant(copy.getDelete()
-                        && replica.newestWrite(log, copy.getKey().asReadOnlyByteBuffer(), deadlineNanos)
-                                .filter(LogReplica.KeyWrite::live)
-                                .filter(value -> boundaries
-                                        .after(value.record().baseOffset())
-                                        .equals(Boundaries.Boundary.FUTURE))
-                                .isEmpty());
+            return keys;
+        } catch (MalformedRecordException e) {
+            return Set.of();
+        }
+    }
+
+    private static boolean hasValueAfterLastBoundary(
+            LogReplica replica, LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException {
+        Boundaries boundaries = replica.logs().boundaries(log.id());
+        return replica.newestRecord(log, key.duplicate(), deadlineNanos)
+                .filter(value -> boundaries.after(value.baseOffset()).equals(Boundaries.Boundary.FUTURE))
+                .isPresent();
+    }
+
+    boolean concerns(NewBatch batch) {
+        return marked.containsKey(batch.log());
+    }
+
+    /** Returns a valid batch with the marks. A delete that follows a value of its key in the batch gets none. */
+    PlainBatch mark(NewBatch batch) throws ServiceException {
+        Set<ByteBuffer> keys = new HashSet<>(marked.getOrDefault(batch.log(), Set.of()));
+        try {
+            var records = RecordBatch.parseFrom(batch.records().slice()).toBuilder();
+            for (Record.Builder record : records.getRecordsBuilderList()) {
+                ByteBuffer key = record.getKey().asReadOnlyByteBuffer();
+                if (record.getDelete()) {
+                    record.setRedundant(keys.contains(key));
+                } else if (record.hasKey()) {
+                    keys.remove(key);
+                }
             }
-            byte[] marked = copies.build().toByteArray();
-            ByteBuffer all = ByteBuffer.allocate(ownBytes + marked.length)
-                    .put(records.slice(0, ownBytes))
-                    .put(marked)
-                    .flip();
-            return new PlainBatch(all, BatchCheck.crc32c(all));
-        } catch (MalformedRecordException | InvalidProtocolBufferException e) {
+            ByteBuffer bytes = ByteBuffer.wrap(records.build().toByteArray());
+            return new PlainBatch(bytes, BatchCheck.crc32c(bytes));
+        } catch (IOException e) {
             throw ServiceException.invalid("a batch for a topic must be a plain RecordBatch: " + e.getMessage());
         }
     }
