@@ -256,7 +256,14 @@ public final class GrowingMap implements Activity {
     private Optional<Reply<List<Stored>>> send(RandomGenerator random, TopicWriter writer, Append append)
             throws InterruptedException {
         long knownIndex = writer.knowsIndex();
-        long beganIndex = model.index();
+        // errors.md: a former leader "can refuse a change because of the logs and settings that it last knew". Bug:
+        // record-limit-too-low.
+        long beganIndex = scene.group.nodes.stream()
+                .flatMap(node -> node.running().stream())
+                .filter(node ->
+                        node.member().isReadyLeader() && !scene.group.leader().equals(Optional.of(node.node())))
+                .mapToLong(node -> node.member().appliedIndex())
+                .reduce(model.index(), Math::min);
         long epoch = topic.epoch();
         user.say("appends " + append + " through " + writer);
         Reply<List<Stored>> reply = writer.append(random, append);

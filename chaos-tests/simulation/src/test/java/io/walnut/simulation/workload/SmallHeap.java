@@ -71,15 +71,16 @@ public final class SmallHeap implements Activity {
     }
 
     /**
-     * operations.md: "a queue gets new jobs only while it has fewer unfinished ones than the heap still has space for", and jobs "can take
-     * half of the limit". Bug: waiting-job-holds-up-new-ones.
+     * operations.md: "a queue gets new jobs only while it has fewer unfinished ones than the heap still has space for", jobs "can take
+     * half of the limit", and "The last tenth of their half is kept for queues without an unfinished job". Bug: waiting-job-holds-up-new-ones.
      */
     static boolean holdsBackJobs(Scene scene) {
         long jobs = scene.model.limits.jobsInHeap();
         return mayRefuse(scene)
                 && (scene.heapWasShortIndex == scene.model.index()
                         || scene.group.nodes.stream()
-                                .anyMatch(node -> (2 * jobs + 1) * JOB_BYTES > node.heapBytes / HEAP_PER_LIMIT / 2));
+                                .anyMatch(
+                                        node -> (2 * jobs + 2) * JOB_BYTES > node.heapBytes / HEAP_PER_LIMIT * 9 / 20));
     }
 
     /** Returns whether the cluster may answer HEAP_FULL. {@link #add} judges that answer exactly. */
