@@ -24,6 +24,7 @@
     <!-- Every release build tests its archive, whichever suites the other modules run. -->
     <includedTestTags>any() | none()</includedTestTags>
     <surefire.printSummary>true</surefire.printSummary>
+    <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
   </properties>
 
   <!-- These order the build. Together they depend on all other modules. -->

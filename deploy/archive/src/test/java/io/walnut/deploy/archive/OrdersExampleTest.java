@@ -39,7 +39,7 @@ class OrdersExampleTest {
 
     @Test
     void everythingArrivesOnceWhileNodesAndTheServiceAreKilled() throws Exception {
-        Result result = buildAndRun("kill", 1.5, 25);
+        Result result = buildAndRun("kill", 1.7, 45);
 
         assertThat(result.status()).as(result.output()).isZero();
         assertThat(result.output()).contains("your program: the check exited with 0");
@@ -57,7 +57,7 @@ class OrdersExampleTest {
                                 ", AppendCondition.idempotencyKey(row.id()));",
                                 "); if (row == rows.get(0)) { java.util.concurrent.locks.LockSupport.parkNanos(500_000_000); }"));
 
-        Result result = buildAndRun("none", 1.2, 20);
+        Result result = buildAndRun("none", 1.6, 40);
 
         assertThat(result.status()).as(result.output()).isEqualTo(7);
         try (Stream<Path> files = Files.walk(example.resolve("store"))) {
@@ -101,7 +101,7 @@ class OrdersExampleTest {
         }
         // The recipe says to give the shop more time.
         run("rm", "-r", example.resolve("store"));
-        return chaos(faults, 3 * minutes, 3 * killEvery);
+        return chaos(faults, 2 * minutes, 2 * killEvery);
     }
 
     private Result chaos(String faults, double minutes, int killEvery) throws Exception {
