@@ -6,6 +6,7 @@ import io.walnut.protocol.v1.CreatePartitionsResponse;
 import io.walnut.protocol.v1.DeletePartitionsRequest;
 import io.walnut.protocol.v1.DeletePartitionsResponse;
 import io.walnut.protocol.v1.LogServiceGrpc;
+import io.walnut.protocol.v1.StoredBatch;
 import io.walnut.protocol.v1.WebHookRules;
 import java.time.Duration;
 import java.util.Collections;
@@ -204,6 +205,18 @@ public final class PartitionedLog {
      * until the delete is stored.
      */
     public CompletableFuture<Appended> appendAsync(Record record) {
+        if (routing.mayBeSwitching()) {
+            // A copy, because the caller may change its arrays when this method returns.
+            StoredBatch encoded = StoredBatch.newBuilder()
+                    .setBatch(BatchEncoder.encode(record))
+                    .build();
+            return routing.deferred.add(
+                    () -> sendAsync(BatchCodec.decode(name, encoded).get(0).record()));
+        }
+        return sendAsync(record);
+    }
+
+    private CompletableFuture<Appended> sendAsync(Record record) {
         List<TopicRouting.Part> parts = routing.split(AppendCondition.NONE, List.of(record), true);
         if (parts.size() > 1) {
             try {

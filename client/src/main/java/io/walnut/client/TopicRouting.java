@@ -71,6 +71,7 @@ final class TopicRouting {
     private final String name;
     private final TopicCalls calls;
     private final AtomicInteger turn;
+    final DeferredAppends deferred;
     private volatile @Nullable Cached cached;
 
     /** The last asynchronous append to each partition, until it has ended. */
@@ -89,6 +90,7 @@ final class TopicRouting {
         this.cluster = cluster;
         this.name = name;
         this.calls = calls;
+        this.deferred = new DeferredAppends(name);
         this.turn = new AtomicInteger(cluster.clock().random().nextInt());
     }
 
@@ -174,6 +176,7 @@ final class TopicRouting {
      * @param scoped whether the caller sends {@link Part#request}
      */
     List<Part> split(AppendCondition condition, List<Record> records, boolean scoped) {
+        deferred.awaitEarlier();
         List<Part> parts = route(condition, records, scoped);
         if (hasKey(records)) {
             // The records that went by the old number may have been appended after the topic's own boundary.
@@ -185,6 +188,21 @@ final class TopicRouting {
             }
         }
         return parts;
+    }
+
+    /** Returns whether the next append may have to wait for those in flight, because the number of partitions may have changed. */
+    boolean mayBeSwitching() {
+        Cached known = cached;
+        return !deferred.isEmpty()
+                || (!inFlight.isEmpty()
+                        && known != null
+                        && (known.outdatedRoutes
+                                        != cluster.router().outdatedRoutes.get()
+                                || isUnsettled(known)));
+    }
+
+    private synchronized boolean isUnsettled(Cached known) {
+        return routedBy != 0 && (routedBy != known.logs.size() || switches > settled.get());
     }
 
     private static boolean hasKey(List<Record> records) {
