@@ -52,7 +52,7 @@ public final class HiddenValues {
      * The newest record of a key in its partition.
      *
      * @param outlastsCopies whether it must stay while another partition has a {@linkplain BatchView#isRedundant redundant copy} of a delete,
-     *     because it may be the only delete that the readers of the topic get
+     *     because it may be all that tells the readers of the topic that the older value is gone
      */
     public record Candidate(long offset, ByteBuffer key, boolean isValue, boolean outlastsCopies) {
         public Candidate(long offset, ByteBuffer key, boolean isValue) {
@@ -210,7 +210,10 @@ public final class HiddenValues {
             if (own != null
                     && own.key.equals(value.key())
                     && (value.deletes()
-                            ? own.outlastsCopies && value.isRedundant()
+                            ? own.outlastsCopies
+                                    && value.isRedundant()
+                                    && (!own.isValue
+                                            || isAfter(logId, own, WriteOrder.of(pages, otherId, offset, false)))
                             : isAfter(logId, own, WriteOrder.of(pages, otherId, offset, true)))) {
                 found.accept(own, offset);
             }

@@ -127,7 +127,10 @@ record RemovalRules(Model model) {
                         .anyMatch(older -> older.isLive()
                                 && (older.payload.value() != null
                                         ? older.appendedIndex <= record.appendedIndex
-                                        : older.redundant && !record.redundant));
+                                        : older.redundant
+                                                && !record.redundant
+                                                && (record.payload.value() == null
+                                                        || older.appendedIndex <= record.appendedIndex)));
     }
 
     private static boolean exceeds(long value, long limit) {
