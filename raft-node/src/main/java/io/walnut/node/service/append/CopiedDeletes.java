@@ -14,6 +14,7 @@ import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.MalformedRecordException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -38,7 +39,7 @@ final class CopiedDeletes {
     /** Blocks to look keys up, if the batches have copies. */
     static CopiedDeletes find(LogReplica replica, List<NewBatch> batches, long deadlineNanos) throws ServiceException {
         Map<String, Set<ByteBuffer>> deleted = new HashMap<>();
-        Map<String, KnownTopic> topics = new HashMap<>();
+        List<Map.Entry<NewBatch, KnownTopic>> topics = new ArrayList<>();
         for (NewBatch batch : batches.size() > 1 ? batches : List.<NewBatch>of()) {
             replica.topics()
                     .of(batch.log())
@@ -47,16 +48,17 @@ final class CopiedDeletes {
                             && replica.logs().boundaries(topic.id()).last() > 0
                             && replica.logs().policy(topic.id()).compactByKey())
                     .ifPresent(topic -> {
-                        topics.put(batch.log(), topic);
+                        topics.add(Map.entry(batch, topic));
                         deleted.put(batch.log(), deletedKeys(batch));
                     });
         }
         Map<String, Set<ByteBuffer>> marked = new HashMap<>();
-        for (var each : topics.entrySet()) {
+        for (var each : topics) {
             KnownTopic topic = each.getValue();
-            LogInfo log = replica.find(each.getKey()).orElseThrow(() -> ServiceException.deleted(each.getKey()));
+            NewBatch batch = each.getKey();
+            LogInfo log = replica.find(batch.log()).orElseThrow(() -> ServiceException.deleted(batch.log()));
             for (ByteBuffer key : deleted.getOrDefault(log.name(), Set.of())) {
-                int home = KeyPartitions.home(key, topic.partitions());
+                int home = KeyPartitions.home(key, batch.routedBy() > 0 ? batch.routedBy() : topic.partitions());
                 if (home != LogName.partitionNumber(log.name())
                         && deleted.getOrDefault(topic.partition(home), Set.of()).contains(key)
                         && replica.logs().policy(log.id()).compactByKey()
