@@ -34,6 +34,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -293,6 +294,76 @@ class GrowthOrderTest {
         sent.forEach(CompletableFuture::join);
         assertThat(producer.logs()).hasSize(5);
         assertThat(readAll(producer)).hasSize(2000).isSorted();
+    }
+
+    @Test
+    void callbacksThatAppendTheNextRecordGoOnThroughAGrowth() throws Exception {
+        PartitionedLog producer = create("chains", 2);
+        List<CompletableFuture<?>> chains = new ArrayList<>();
+        var grown = new CompletableFuture<Void>();
+        for (int key = 0; key < 8; key++) {
+            byte[] bytes = {(byte) key};
+            chains.add(chain(producer, bytes, 0, grown));
+        }
+        walnut.partitioned("chains").grow(5);
+        grown.complete(null);
+        CompletableFuture.allOf(chains.toArray(CompletableFuture[]::new)).get(60, TimeUnit.SECONDS);
+
+        assertThat(records(producer.read(producer.offsets(OffsetSelector.START)), Integer.MAX_VALUE).stream()
+                        .collect(Collectors.groupingBy(record -> record.key().orElseThrow()[0]))
+                        .values())
+                .hasSize(8)
+                .allSatisfy(records ->
+                        assertThat(records.stream().map(GrowthOrderTest::round)).isSorted());
+    }
+
+    /** Appends until the topic has grown, and then up to the next hundred. */
+    private static CompletableFuture<Void> chain(
+            PartitionedLog producer, byte[] key, int value, CompletableFuture<Void> grown) {
+        return grown.isDone() && value % 100 == 99
+                ? grown
+                : producer.appendAsync(Record.of(key, ("" + value).getBytes(UTF_8)))
+                        .thenCompose(_ -> chain(producer, key, value + 1, grown));
+    }
+
+    @Test
+    void aProducerKeepsItsPlaceInANewTopicOfTheSameNameAndAnotherSize() {
+        PartitionedLog outdated = create("again", 2);
+        write(outdated, 0);
+        walnut.partitioned("again").delete();
+        PartitionedLog topic = create("again", 3);
+        write(topic, 0);
+        write(outdated, 1);
+        write(topic, 2);
+        assertRounds(readAll(topic), 3);
+    }
+
+    @Test
+    void anExpiredValueDoesNotWaitForTheCopyOfALaterDelete() {
+        PartitionedLog topic = walnut.partitioned("expired");
+        topic.create(
+                1,
+                LogSettings.KEEP_ALL
+                        .withCompactByKey(true)
+                        .withKeepDeletes(Duration.ofMillis(1))
+                        .withMinCompactionLag(Duration.ofDays(1)));
+        byte[] key = IntStream.range(0, 100)
+                .mapToObj(number -> new byte[] {(byte) number})
+                .filter(each -> PartitionedLog.partitionOf(each, 2) == 1 && PartitionedLog.partitionOf(each, 3) == 2)
+                .findFirst()
+                .orElseThrow();
+        var _ = topic.append(Record.of(key, key).withTimeToLive(Duration.ofMillis(1)));
+        topic.grow(2);
+        var _ = topic.append(Record.of(key, key));
+        topic.grow(3);
+        var _ = topic.append(Record.delete(key));
+        var _ = walnut.alter(
+                "expired", LogSettings.KEEP_ALL.withCompactByKey(true).withKeepDeletes(Duration.ofMillis(1)));
+
+        await("all records are gone", () -> {
+            topic.logs().forEach(walnut::compact);
+            return records(topic.read(topic.offsets(OffsetSelector.START)), 1).isEmpty();
+        });
     }
 
     @Test

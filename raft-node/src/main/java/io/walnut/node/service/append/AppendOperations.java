@@ -67,7 +67,6 @@ public final class AppendOperations {
     private final LogLeader leader;
     private final LogLookup lookup;
     private final ExpectedLogs expected;
-    private final OutdatedRoutes routes;
     private final ShareQueues shares;
     private final BoundedWait wait;
     private final Quotas quotas;
@@ -100,7 +99,6 @@ public final class AppendOperations {
         this.leader = leader;
         this.lookup = lookup;
         this.expected = new ExpectedLogs(replica, lookup);
-        this.routes = new OutdatedRoutes(replica, leader, wait);
         this.shares = shares;
         this.wait = wait;
         this.quotas = quotas;
@@ -166,10 +164,7 @@ public final class AppendOperations {
     /** Returns the quota use of a batch that can be appended without blocking or long work, and null for any other batch. */
     Quotas.@Nullable Use useIfQuick(NewBatch batch) {
         LogInfo log = replica.find(batch.log()).orElse(null);
-        if (log == null
-                || !batch.fits(log)
-                || batch.sizeBytes() > QUICK_BYTES
-                || routes.outdated(batch).isPresent()) {
+        if (log == null || !batch.fits(log) || batch.sizeBytes() > QUICK_BYTES) {
             return null;
         }
         Quotas.Use use = use(batch, log);
@@ -199,11 +194,6 @@ public final class AppendOperations {
                     : submit(call, batch, use, traced, once);
         } catch (ServiceException | RuntimeException | Error e) {
             answer = CompletableFuture.failedFuture(e);
-        }
-        if (batch.routedBy() > 0) {
-            answer = answer.thenCompose(receipt -> routes.outdated(batch).isEmpty()
-                    ? CompletableFuture.completedFuture(receipt)
-                    : routes.after(List.of(batch), List.of(receipt)).thenApply(List::getFirst));
         }
         return answer.handle((receipt, failure) -> {
             timer.stop();
@@ -378,7 +368,7 @@ public final class AppendOperations {
         for (int i = 0; i < batches.size(); i++) {
             count(batches.get(i), receipts.get(i));
         }
-        return routes.anyOutdated(batches) ? wait.forChange(call, routes.after(batches, receipts)) : receipts;
+        return receipts;
     }
 
     /** The state rejects a mixture of new and repeated batches, but a batch for an undeleted or restored log may only look repeated. */
@@ -435,7 +425,8 @@ public final class AppendOperations {
                     + Command.CONDITION_BYTES
                     + (batch.hasKeys() ? KeyChecks.MAX_BYTES : 0)
                     + KeyChecks.Versions.sizeBytes(batch.keys().versions().size())
-                    + (batch.keys().topic() == null ? 0 : KeyChecks.MAX_TOPIC_BYTES + 1);
+                    + (batch.keys().topic() == null ? 0 : KeyChecks.MAX_TOPIC_BYTES + 1)
+                    + (batch.routedBy() == 0 ? 0 : KeyChecks.EXTENDED_BYTES);
         }
         // A single batch translated from Kafka has its own limit instead of the configured ones, just as when it is
         // appended alone.
@@ -465,9 +456,6 @@ public final class AppendOperations {
             call.countAppend(metrics.load, batch.log(), batch.count(), batch.sizeBytes());
         }
         quotas.admit(call, uses);
-        if (routes.anyOutdated(batches)) {
-            routes.before(call, batches);
-        }
         for (Quotas.Use use : uses) { // a log may have got another name during the wait
             LogInfo _ = lookup.atLeader(call, use.log().name(), use.log().id());
         }

@@ -82,7 +82,8 @@ public final class KeyLookups {
         NewBatch.Keys keys = batch.keys();
         NewBatch.TopicPart part = keys.topic();
         KnownTopic topic = part == null ? null : topicOf(call, batch);
-        if (!batch.hasKeys() && !policy.findsKeys() && topic == null) {
+        int routedBy = replica.stateVersion() >= StateVersion.BOUNDARIES ? batch.routedBy() : 0;
+        if (!batch.hasKeys() && !policy.findsKeys() && topic == null && routedBy == 0) {
             return KeyChecks.NONE;
         }
         ByteBuffer key = keys.conditionKey();
@@ -108,7 +109,8 @@ public final class KeyLookups {
                                                 routed.placement(),
                                                 routed.repeat())),
                 policy.findsKeys() ? homeSize(log, records) : 0,
-                seen.isEmpty() ? null : compare(call, log, seen));
+                seen.isEmpty() ? null : compare(call, log, seen),
+                routedBy);
     }
 
     /** Throws if a batch was refused because its condition names an offset alone, which was ambiguous. */

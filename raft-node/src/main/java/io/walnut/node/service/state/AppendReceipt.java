@@ -10,7 +10,7 @@ import io.walnut.wal.logs.command.Command.AppendItem;
  * @param duplicate whether the batch was a retry, and the offsets are those of the first attempt
  * @param token a read that demands this token sees the batch
  * @param logId the log that has the batch
- * @param outdatedRoute whether a batch of the request was routed by a number of partitions that its topic no longer has
+ * @param outdatedRoute whether the batch was routed by a number of partitions that its topic no longer has
  */
 public record AppendReceipt(
         long firstOffset,
@@ -25,10 +25,6 @@ public record AppendReceipt(
         this(firstOffset, nextOffset, timestampMs, duplicate, token, logId, false);
     }
 
-    public AppendReceipt withOutdatedRoute() {
-        return new AppendReceipt(firstOffset, nextOffset, timestampMs, duplicate, token, logId, true);
-    }
-
     /** Returns the receipt for a batch that this node has applied, or throws the reason why it was not appended. */
     public static AppendReceipt of(Result.AppendOutcome outcome, AppendItem item, LogReplica replica)
             throws ServiceException {
@@ -41,7 +37,8 @@ public record AppendReceipt(
         }
         return switch (outcome) {
             case Result.Appended(long first, long next, long timestampMs, boolean duplicate) ->
-                new AppendReceipt(first, next, timestampMs, duplicate, replica.appliedIndex(), logId);
+                new AppendReceipt(
+                        first, next, timestampMs, duplicate, replica.appliedIndex(), logId, isOutdated(item, replica));
             case Result.NotAppended(Result.Rejection rejection) ->
                 throw rejection.reason() == Result.Reason.OFFSET_MISMATCH
                         ? ServiceException.offsetMismatch(
@@ -49,6 +46,15 @@ public record AppendReceipt(
                                 replica.logs().writerEpoch(logId))
                         : ServiceException.rejected(rejection);
         };
+    }
+
+    private static boolean isOutdated(AppendItem item, LogReplica replica) {
+        int routedBy = item.keys().routedBy();
+        return routedBy > 0
+                && replica.find(item.logId())
+                        .flatMap(log -> replica.topics().of(log.name()))
+                        .filter(topic -> topic.partitions() != routedBy)
+                        .isPresent();
     }
 
     /**

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param topic set if the batch was appended through the name of its topic
  * @param homeSize a number of partitions with which the batch's log is the home of all its keys, or 0. Needs version 6 of the state
  * @param versions needs version 6 of the state
+ * @param routedBy the number of partitions by which the keys were routed, or 0. Needs version 6 of the state
  */
 public record KeyChecks(
         @Nullable ByteBuffer fingerprints,
@@ -23,7 +24,8 @@ public record KeyChecks(
         @Nullable Idempotency idempotency,
         @Nullable OfTopic topic,
         int homeSize,
-        @Nullable Versions versions) {
+        @Nullable Versions versions,
+        int routedBy) {
     public static final KeyChecks NONE = new KeyChecks(null, null, null);
 
     /** Used in place of the offset of a key: it has no record, or its newest record deletes it. */
@@ -50,10 +52,12 @@ public record KeyChecks(
     private static final int TOPIC_KEY = 32;
     private static final int TOPIC_EARLIER = 64;
 
-    /** The home size and the number of versions follow. */
+    /** The home size, the number that routed the keys, and the number of versions follow. */
     private static final int EXTENDED = 128;
 
-    private static final int EXTENDED_BYTES = 4 + 1;
+    /** What {@link #homeSize} and {@link #routedBy} add to the encoded size. */
+    public static final int EXTENDED_BYTES = 4 + 4 + 1;
+
     private static final int VERSIONS_BYTES = 8 + 4 + 8;
     private static final int VERSION_BYTES = 4 + 1;
 
@@ -63,7 +67,7 @@ public record KeyChecks(
             @Nullable Condition condition,
             @Nullable Idempotency idempotency,
             @Nullable OfTopic topic) {
-        this(fingerprints, condition, idempotency, topic, 0, null);
+        this(fingerprints, condition, idempotency, topic, 0, null, 0);
     }
 
     /** Creates the checks of a batch that was appended through the name of its log. */
@@ -143,11 +147,11 @@ public record KeyChecks(
 
     /** Also drops the home size. The state is then more cautious, but no less exact. */
     public KeyChecks withoutFingerprints() {
-        return new KeyChecks(null, condition, idempotency, topic, 0, versions);
+        return new KeyChecks(null, condition, idempotency, topic, 0, versions, routedBy);
     }
 
     boolean isExtended() {
-        return homeSize != 0 || versions != null;
+        return homeSize != 0 || versions != null || routedBy != 0;
     }
 
     public boolean isEmpty() {
@@ -167,7 +171,7 @@ public record KeyChecks(
                         + (key == null ? 0 : TOPIC_KEY_BYTES + earlierBytes(key.whole))
                         + (versions != null
                                 ? Versions.sizeBytes(versions.keys.size())
-                                : homeSize != 0 ? EXTENDED_BYTES : 0);
+                                : isExtended() ? EXTENDED_BYTES : 0);
     }
 
     private static int earlierBytes(Idempotency key) {
@@ -202,7 +206,7 @@ public record KeyChecks(
             target.putLong(key.placement).put((byte) (key.repeat ? 1 : 0));
         }
         if (isExtended()) {
-            target.putInt(homeSize).put((byte) (versions == null ? 0 : versions.keys.size()));
+            target.putInt(homeSize).putInt(routedBy).put((byte) (versions == null ? 0 : versions.keys.size()));
         }
         if (versions != null) {
             versions.keys.forEach(each -> target.putInt(each.fingerprint).put((byte) (each.ofTopic ? 1 : 0)));
@@ -239,15 +243,17 @@ public record KeyChecks(
 
     private KeyChecks readExtension(Bytes source) throws MalformedException {
         int size = source.i32();
+        int routed = source.i32();
         List<VersionedKey> keys = new ArrayList<>();
         for (int left = source.u8(); left > 0; left--) {
             keys.add(new VersionedKey(source.i32(), CommandDecoder.flag(source)));
         }
-        if (size < 0 || (size == 0 && keys.isEmpty())) {
-            throw new MalformedException("append item: the home size " + size + " with " + keys.size() + " versions");
+        if (size < 0 || routed < 0 || (size == 0 && routed == 0 && keys.isEmpty())) {
+            throw new MalformedException(
+                    "append item: the sizes " + size + " and " + routed + " with " + keys.size() + " versions");
         }
         Versions found = keys.isEmpty() ? null : new Versions(keys, source.i64(), source.i32(), source.i64());
-        return new KeyChecks(fingerprints, condition, idempotency, topic, size, found);
+        return new KeyChecks(fingerprints, condition, idempotency, topic, size, found, routed);
     }
 
     private static boolean lacks(int parts, int part, int needed) {

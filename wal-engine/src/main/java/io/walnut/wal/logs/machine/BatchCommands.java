@@ -20,6 +20,7 @@ import io.walnut.wal.logs.state.ProducerState;
 import io.walnut.wal.logs.state.Producers;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -135,6 +136,8 @@ final class BatchCommands {
         var outcomes = new ArrayList<AppendOutcome>(items.size());
         List<LogState> fenced = new ArrayList<>();
         List<Runnable> topicFences = new ArrayList<>();
+        Collection<LogState> outdated = state.topicCommands.withOutdatedRoutes(items);
+        outdated.forEach(state.topicCommands::addBoundary);
         for (int slot = 0; slot < items.size(); slot++) {
             AppendItem item = items.get(slot);
             LogState log = byId.forChange(item.logId());
@@ -188,6 +191,7 @@ final class BatchCommands {
             }
         }
         topicFences.forEach(Runnable::run);
+        outdated.forEach(state.topicCommands::addBoundary);
         // Do this last, because an abort changes other logs, which an atomic append has already checked.
         fenced.forEach(log -> transactions.fenceWriters(log, timestampMs));
         return new Result.Appends(outcomes);

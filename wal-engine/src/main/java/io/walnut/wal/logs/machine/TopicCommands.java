@@ -13,8 +13,10 @@ import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.Cursors;
 import io.walnut.wal.logs.state.LogState;
+import java.util.Collection;
 import java.util.EnumMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -269,11 +271,33 @@ final class TopicCommands {
         }
     }
 
-    /** Logs that merely have numbers may be unrelated, so their consumers wait for each other only once they have grown as a topic. */
     private void partitionsChanged(LogState first) {
-        if (first.topic().declared() || first.boundaries().last() > 0) {
+        if (keepsOrder(first)) {
             addBoundary(first);
         }
+    }
+
+    /**
+     * Returns partition 0 of each topic for which a batch was routed by a number of partitions that it no longer has. A boundary before and
+     * after the entry keeps the order of its keys. A refusal would be simpler, but a producer cannot route the batches again that it has
+     * in flight.
+     */
+    Collection<LogState> withOutdatedRoutes(List<Command.AppendItem> items) {
+        Set<LogState> found = Set.of();
+        for (Command.AppendItem item : items) {
+            LogState log = item.keys().routedBy() == 0 ? null : state.byId.get(item.logId());
+            LogState first = log == null ? null : topics.firstOf(log);
+            if (first != null && first.topic().partitions() != item.keys().routedBy() && keepsOrder(first)) {
+                found = found.isEmpty() ? new LinkedHashSet<>() : found;
+                found.add(first);
+            }
+        }
+        return found;
+    }
+
+    /** Logs that merely have numbers may be unrelated, so their consumers wait for each other only once they have grown as a topic. */
+    private static boolean keepsOrder(LogState first) {
+        return first.topic().declared() || first.boundaries().last() > 0;
     }
 
     /** Notes where each partition ends, because keys may have other partitions from now on. */

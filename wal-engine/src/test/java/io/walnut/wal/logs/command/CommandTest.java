@@ -273,8 +273,8 @@ public class CommandTest {
         var item = new Command.AppendItem(1, 0, 0, 0, 1, 0, ByteBuffer.allocate(1));
         for (Command command : List.of(
                 new Command.Compact(1, 2, 3, Compaction.NONE, 4),
-                new Command.Append(5, List.of(item.withKeys(new KeyChecks(null, null, null, null, 8, null)))),
-                new Command.Append(5, List.of(item.withKeys(new KeyChecks(null, null, null, null, 0, versions)))))) {
+                new Command.Append(5, List.of(item.withKeys(new KeyChecks(null, null, null, null, 8, null, 3)))),
+                new Command.Append(5, List.of(item.withKeys(new KeyChecks(null, null, null, null, 0, versions, 0)))))) {
             assertThat(Command.decode(command.encode())).isEqualTo(command);
             assertThat(command.stateVersion()).isEqualTo(6);
         }
