@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.walnut.cli.local.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -219,7 +220,9 @@ class LogCommandsTest {
                 .expect(2)
                 .says("line 5001 has no", "up to line 5000");
         JsonNode all = json(walnut("read", "parts"));
-        assertThat(all).hasSize(5000).contains(json(walnut("get", "parts", "k4999")));
+        var newest = (ObjectNode) json(walnut("get", "parts", "k4999"));
+        assertThat(newest.remove("version").asText()).isNotEmpty();
+        assertThat(all).hasSize(5000).contains(newest);
         assertThat(Set.copyOf(all.findValuesAsText("log"))).containsExactlyInAnyOrder("parts/0", "parts/1", "parts/2");
         assertThat(json(walnut("read", "parts", "--max", "3000"))).hasSize(3000);
         for (boolean repeat : List.of(false, true)) {
