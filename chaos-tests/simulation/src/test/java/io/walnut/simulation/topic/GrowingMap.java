@@ -452,6 +452,13 @@ public final class GrowingMap implements Activity {
         if (reply == null || !acknowledged || !isInWindow(first) || mayMissRepeat(first)) {
             return;
         }
+        // partitions.md: a repeat fails "if a partition that got its records has been deleted since". Bug:
+        // repeat-forgotten-after-growth.
+        if (reply.code() == Code.LOG_NOT_FOUND
+                && countCopies(records) == before
+                && !hasLostNoPartitionSince(first.beganIndex)) {
+            return;
+        }
         // upgrades.md: "Using a key again with other records is not always refused."
         if (!same
                 && first.perPartition
