@@ -131,6 +131,22 @@ class KeyVersionsTest {
     }
 
     @Test
+    void aHistoryHasOneOrderInBothDirectionsAndEndsWithWhatAGetReturns() {
+        walnut.partitioned("directions").create(2, COMPACTED.withMinCompactionLag(Duration.ofDays(1)));
+        walnut.appendAll(List.of(
+                LogAppend.to("directions/0", put("k", "kept")),
+                LogAppend.to("directions/1", put("k", "dropped"), Record.delete(KEY))));
+        var _ = walnut.alter("directions", INDEXED);
+
+        assertThat(walnut.get("directions", KEY).orElseThrow().value())
+                .asString(UTF_8)
+                .isEqualTo("kept");
+        assertThat(values(walnut.history("directions", KEY).all())).containsExactly("dropped", "delete", "kept");
+        assertThat(values(walnut.history("directions", KEY).readBackwards()))
+                .containsExactly("kept", "delete", "dropped");
+    }
+
+    @Test
     void anOpenTransactionSpoilsOnlyTheVersionsOfItsOwnKeys() throws Exception {
         walnut.partitioned("open").create(2, INDEXED);
         Map<String, Object> settings =

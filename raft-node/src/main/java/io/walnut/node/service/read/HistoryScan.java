@@ -81,7 +81,7 @@ final class HistoryScan {
             LogInfo log = parts.get(number).log;
             start.add(removed.isPresent() ? removed.getAsLong() + 1 : log.startOffset());
             if (removed.isPresent() && parts.size() > 2) {
-                KeyMerger.Head head = KeyMerger.rank(replica, number, log, removed.getAsLong());
+                KeyMerger.Head head = rank(number, removed.getAsLong());
                 newestRemoved = newestRemoved == null || KeyMerger.isBefore(newestRemoved, head) ? head : newestRemoved;
             }
         }
@@ -89,10 +89,7 @@ final class HistoryScan {
         // partition has passed it.
         for (int number = 0; newestRemoved != null && number < parts.size(); number++) {
             OptionalLong marked = newestMarked(number, _ -> true);
-            if (marked.isPresent()
-                    && KeyMerger.isBefore(
-                            KeyMerger.rank(replica, number, parts.get(number).log, marked.getAsLong()),
-                            newestRemoved)) {
+            if (marked.isPresent() && KeyMerger.isBefore(rank(number, marked.getAsLong()), newestRemoved)) {
                 start.set(number, marked.getAsLong() + 1);
             }
         }
@@ -151,9 +148,7 @@ final class HistoryScan {
             KeyOffsets other = all.get(number);
             while (number != partition
                     && other.hasNext()
-                    && KeyMerger.isBefore(
-                            KeyMerger.rank(replica, partition, own.log, offset),
-                            KeyMerger.rank(replica, number, other.log, other.peek()))) {
+                    && KeyMerger.isBefore(rank(partition, offset), rank(number, other.peek()))) {
                 long _ = other.take();
             }
             position.add(number == partition ? offset + 1 : other.position());
@@ -168,7 +163,7 @@ final class HistoryScan {
             Part part = parts.get(number);
             KeyOffsets offsets = offsets(part, part.log.startOffset(), part.end, false);
             if (offsets.hasNext()) {
-                heads.add(KeyMerger.rank(replica, number, part.log, offsets.peek()));
+                heads.add(rank(number, offsets.peek()));
             }
         }
         return heads;
@@ -202,12 +197,16 @@ final class HistoryScan {
         return new HistoryPage(records, new TopicPosition(newestId, positions(all)), next < 0, sealed, "");
     }
 
+    private KeyMerger.Head rank(int partition, long offset) throws ServiceException {
+        return KeyMerger.rank(replica, partition, offsets(parts.get(partition), 0, 0, false), offset);
+    }
+
     private boolean isSettled(int partition, long offset) throws ServiceException {
         Part part = parts.get(partition);
         return offset < part.settledEnd
                 && (hidden == null
                         || hidden.partition() == partition
-                        || KeyMerger.isBefore(KeyMerger.rank(replica, partition, part.log, offset), hidden));
+                        || KeyMerger.isBefore(rank(partition, offset), hidden));
     }
 
     /** A page of archived records can take long, and the caller should get what there is. */

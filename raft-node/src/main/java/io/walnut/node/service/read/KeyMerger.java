@@ -35,13 +35,18 @@ final class KeyMerger {
         IntStream.range(0, partitions.size()).forEach(unranked::add);
     }
 
-    /** Returns the place of a record among all of the topic, or throws if it has been trimmed. */
-    static Head rank(LogReplica replica, int partition, LogInfo log, long offset) throws ServiceException {
+    /**
+     * Returns the place of a record among all of the topic, or throws if it has been trimmed. The records that a partition got with one
+     * entry stay together, and the last of them decides whether they yield, as it does for a get.
+     */
+    static Head rank(LogReplica replica, int partition, KeyOffsets ofKey, long offset) throws ServiceException {
+        LogInfo log = ofKey.log;
         BatchLocation batch = replica.batchAt(log, offset)
                 .orElseThrow(() -> replica.find(log.id())
                         .map(now -> ServiceException.trimmed(log.name(), offset, now.startOffset(), now.endOffset()))
                         .orElseGet(() -> ServiceException.deleted(log.name())));
-        boolean yields = replica.keys().wasCompactedAt(log.id(), offset) && isDelete(replica, log, offset);
+        boolean yields = replica.keys().wasCompactedAt(log.id(), offset)
+                && isDelete(replica, log, ofKey.lastInEntry(batch, offset));
         return new Head(partition, new WriteOrder(batch.timestampMs(), batch.lsn(), !yields, batch.slot()));
     }
 
@@ -80,7 +85,7 @@ final class KeyMerger {
         }
         for (int partition : filled) {
             KeyOffsets offsets = partitions.get(partition);
-            heads.add(rank(replica, partition, offsets.log, offsets.peek()));
+            heads.add(rank(replica, partition, offsets, offsets.peek()));
         }
         if (heads.isEmpty()) {
             return -1;

@@ -1,13 +1,17 @@
 package io.walnut.node.service.read;
 
+import com.google.common.collect.Iterables;
 import io.walnut.node.keys.KeyIndex;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.state.LogReplica;
+import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.KeyHash;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** The offsets of one key in a part of one log, forwards or backwards. Fetches them from the index in portions. For one thread. */
 final class KeyOffsets {
@@ -36,6 +40,27 @@ final class KeyOffsets {
         this.to = to;
         this.backwards = backwards;
         this.deadlineNanos = deadlineNanos;
+    }
+
+    /** Returns the offset of the key's last record in the entry of a batch, which has the key at {@code offset}. */
+    long lastInEntry(BatchLocation batch, long offset) throws ServiceException {
+        long stable = replica.stableOffset(log);
+        long end = batch.endOffset();
+        for (Long next; (next = first(end, stable, false)) != null; ) {
+            BatchLocation later = replica.batchAt(log, next).orElse(null);
+            if (later == null || later.lsn() != batch.lsn() || later.timestampMs() != batch.timestampMs()) {
+                break;
+            }
+            end = later.endOffset();
+        }
+        return Objects.requireNonNullElse(first(offset + 1, Math.min(end, stable), true), offset);
+    }
+
+    private @Nullable Long first(long low, long high, boolean fromHigh) throws ServiceException {
+        return low >= high
+                ? null
+                : Iterables.getFirst(
+                        replica.keyOffsets(log, new KeyIndex.Search(key, low, high, fromHigh, 1), deadlineNanos), null);
     }
 
     boolean hasNext() throws ServiceException {
