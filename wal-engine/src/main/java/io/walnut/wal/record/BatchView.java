@@ -274,6 +274,11 @@ public final class BatchView {
         return end >= timeMs(batchTimeMs) && end <= nowMs; // if the sum overflows, the record never expires
     }
 
+    /** Returns a view of the encoded record. */
+    ByteBuffer encoded() {
+        return bytes.slice(recordAt, size());
+    }
+
     /** Returns the encoded length of the record. */
     public int size() {
         return recordEnd - recordAt;

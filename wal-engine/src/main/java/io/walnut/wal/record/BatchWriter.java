@@ -101,6 +101,18 @@ public final class BatchWriter {
         return this;
     }
 
+    /** Adds the record at which a view is, with its bytes unchanged, and may mark it as {@linkplain BatchView#isRedundant redundant}. */
+    public BatchWriter copy(BatchView record, boolean redundant) {
+        ByteBuffer encoded = record.encoded();
+        writeLength(encoded.remaining(), redundant ? FLAG_BYTES : 0, List.of(), 0);
+        encoded.get(0, buffer, size, encoded.remaining());
+        size += encoded.remaining();
+        if (redundant) {
+            number(FieldTags.REDUNDANT, 1);
+        }
+        return this;
+    }
+
     /** Returns the length of the batch so far. */
     public int size() {
         return size;

@@ -4,15 +4,13 @@ import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.keys.KeyPartitions;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.state.LogReplica;
-import io.walnut.protocol.v1.Record;
-import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.record.BatchView;
+import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.MalformedRecordException;
-import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -101,18 +99,16 @@ final class CopiedDeletes {
     PlainBatch mark(NewBatch batch) throws ServiceException {
         Set<ByteBuffer> keys = new HashSet<>(marked.getOrDefault(batch.log(), Set.of()));
         try {
-            var records = RecordBatch.parseFrom(batch.records().slice()).toBuilder();
-            for (Record.Builder record : records.getRecordsBuilderList()) {
-                ByteBuffer key = record.getKey().asReadOnlyByteBuffer();
-                if (record.getDelete()) {
-                    record.setRedundant(keys.contains(key));
-                } else if (record.hasKey()) {
-                    keys.remove(key);
+            var records = new BatchWriter(batch.sizeBytes());
+            for (BatchView record = new BatchView().over(batch.records()); record.next(); ) {
+                if (!record.deletes()) {
+                    keys.remove(record.key());
                 }
+                records.copy(record, record.deletes() && keys.contains(record.key()));
             }
-            ByteBuffer bytes = ByteBuffer.wrap(records.build().toByteArray());
+            ByteBuffer bytes = records.bytes();
             return new PlainBatch(bytes, BatchCheck.crc32c(bytes));
-        } catch (IOException e) {
+        } catch (MalformedRecordException e) {
             throw ServiceException.invalid("a batch for a topic must be a plain RecordBatch: " + e.getMessage());
         }
     }
