@@ -8,6 +8,7 @@ import io.walnut.node.read.RecordScan;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.KnownTopic;
+import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.ArchivedRange;
@@ -163,6 +164,11 @@ public final class TopicTrims {
             }
             return true;
         });
+        List<Long> partitionIds = topicOf(logId).stream()
+                .flatMap(topic -> IntStream.range(0, topic.partitions()).mapToObj(topic::partition))
+                .flatMap(name -> pages.state().logs().describe(name).stream())
+                .map(LogInfo::id)
+                .toList();
         for (var other : hidden.hiddenBy(logId, List.copyOf(newest.values())).entrySet()) {
             Keys marks = pages.state().keys();
             int partition = pages.state()
@@ -171,8 +177,8 @@ public final class TopicTrims {
                     .map(log -> LogName.partitionNumber(log.name()))
                     .orElse(-1);
             List<Long> unmarked = other.getValue().stream()
-                    .filter(offset ->
-                            !marks.isSuperseded(other.getKey(), offset) || marks.isPending(logId, partition, offset))
+                    .filter(offset -> !marks.isSuperseded(other.getKey(), offset)
+                            || partitionIds.stream().anyMatch(id -> marks.isPending(id, partition, offset)))
                     .toList();
             for (List<Long> part : Lists.partition(unmarked, RANGES_PER_COMMAND)) {
                 var ranges = new OffsetRanges.Builder();

@@ -578,10 +578,10 @@ public final class LogStateMachine {
                     Reason.SERIES_CHANGED, "the partition with the id " + supersede.trimmedId() + " has been deleted");
         }
         int partition = LogName.partitionNumber(log.name());
-        // A value that another trim has marked does not wait for this one.
+        // A value that another trim has removed does not wait for this one.
         OffsetRanges unmarked = supersede.offsets().minus(log.superseded());
         OffsetRanges ofOtherTrims =
-                supersede.offsets().minus(unmarked).minus(trimmed.pendingMarks().of(partition));
+                supersede.offsets().minus(unmarked).minus(topicCommands.pendingIn(trimmed, partition));
         trimmed.addPending(new PendingMarks.Mark(
                 supersede.trimOffset(), partition, supersede.offsets().minus(ofOtherTrims)));
         log.supersede(supersede.offsets());
@@ -642,6 +642,7 @@ public final class LogStateMachine {
 
     private void removeBefore(LogState log, long offset) {
         Extents before = log.archived();
+        topicCommands.marksReached(log, log.pendingMarks().reachedAt(offset));
         afterRemoval(log, log.trim(offset, this::dropped));
         archive.trimmed(before, log.startOffset());
     }

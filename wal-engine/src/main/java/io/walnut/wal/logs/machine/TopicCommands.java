@@ -10,9 +10,11 @@ import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.command.QueueRequest;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.Cursors;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.PendingMarks;
 import java.util.Collection;
 import java.util.EnumMap;
 import java.util.HashSet;
@@ -300,6 +302,35 @@ final class TopicCommands {
         return first.topic().declared() || first.boundaries().last() > 0;
     }
 
+    /** Returns the offsets of a partition that wait for a trim of any partition of the topic of {@code log}. */
+    OffsetRanges pendingIn(LogState log, int partition) {
+        return sharingMarks(log).stream()
+                .map(each -> each.pendingMarks().of(partition))
+                .reduce(log.pendingMarks().of(partition), OffsetRanges::union);
+    }
+
+    /** A value that waits for the trims of several partitions is gone after the first. */
+    void marksReached(LogState log, PendingMarks reached) {
+        if (!reached.list().isEmpty()) {
+            for (LogState other : sharingMarks(log)) {
+                if (!other.equals(log) && !other.pendingMarks().list().isEmpty()) {
+                    state.byId.beforeChange(other);
+                    other.dropPending(reached);
+                }
+            }
+        }
+    }
+
+    private List<LogState> sharingMarks(LogState log) {
+        LogState first = state.version() < StateVersion.KEY_VERSIONS ? null : topics.firstOf(log);
+        return first == null || !log.equals(state.log(log.name()))
+                ? List.of()
+                : IntStream.range(0, first.topic().partitions())
+                        .mapToObj(number -> state.log(LogName.parent(first.name()) + "/" + number))
+                        .filter(Objects::nonNull)
+                        .toList();
+    }
+
     /** Notes where each partition ends, because keys may have other partitions from now on. */
     void addBoundary(LogState first) {
         if (state.version() < StateVersion.BOUNDARIES) {
@@ -413,6 +444,7 @@ final class TopicCommands {
     void leave(LogState log) {
         LogState first = topics.firstOf(log);
         if (first != null && !first.equals(log)) {
+            marksReached(log, log.pendingMarks());
             partitionsChanged(first); // first, so that the log has its place among the others if it is undeleted
             store(first, first.topic().withPartitions(LogName.partitionNumber(log.name())));
             state.keys.metadata.partitionDeleted(first, log);

@@ -922,6 +922,13 @@ public final class LogState extends BatchIndex {
         }
     }
 
+    /** Forgets the marks of values for which another partition has removed a later record. */
+    public synchronized void dropPending(PendingMarks gone) {
+        if (extras != null) {
+            extras.pendingMarks = extras.pendingMarks.without(gone);
+        }
+    }
+
     /** See {@link Compaction#dueMs}. */
     public synchronized long compactionDueMs(long nowMs) {
         return policy().compactByKey() ? compaction().dueMs(startOffset(), endOffset(), nowMs) : DueLogs.NEVER;

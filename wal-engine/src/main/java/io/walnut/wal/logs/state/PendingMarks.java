@@ -49,16 +49,26 @@ public record PendingMarks(List<Mark> list) {
         return new PendingMarks(all);
     }
 
-    /** Returns what is pending after a trim. A value that waits for two trims is gone after the first. */
-    PendingMarks afterTrim(long startOffset) {
-        var reached = new PendingMarks(
-                list.stream().filter(mark -> mark.trimOffset <= startOffset).toList());
-        return reached.list.isEmpty()
+    /** Returns the marks that no longer wait once the partition starts at an offset. */
+    public PendingMarks reachedAt(long startOffset) {
+        return list.isEmpty()
                 ? this
                 : new PendingMarks(list.stream()
-                        .filter(mark -> mark.trimOffset > startOffset)
-                        .map(mark -> new Mark(
-                                mark.trimOffset, mark.partition, mark.offsets.minus(reached.of(mark.partition))))
+                        .filter(mark -> mark.trimOffset <= startOffset)
+                        .toList());
+    }
+
+    /** Returns what is pending after a trim. A value that waits for two trims is gone after the first. */
+    PendingMarks afterTrim(long startOffset) {
+        return without(reachedAt(startOffset));
+    }
+
+    PendingMarks without(PendingMarks gone) {
+        return gone.list.isEmpty()
+                ? this
+                : new PendingMarks(list.stream()
+                        .map(mark ->
+                                new Mark(mark.trimOffset, mark.partition, mark.offsets.minus(gone.of(mark.partition))))
                         .filter(mark -> mark.offsets.size() > 0)
                         .toList());
     }

@@ -6,7 +6,9 @@ import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.Boundaries.Boundary;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.LogState;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -64,6 +66,36 @@ class BoundariesTest {
         assertThat(List.of(0, 1, 2).stream().map(boundaries().getFirst()::after))
                 .containsExactly(new Boundary(1, 1), new Boundary(3, 2), Boundary.FUTURE);
         assertThat(logs.state.check()).isEmpty();
+    }
+
+    @Test
+    void aBatchThatWasRoutedByAnOutdatedNumberGetsABoundaryOnEachSide() {
+        accept(new Command.CreateSeries(1, "t", 2, Map.of(), ""));
+        accept(grow(3));
+        for (int routedBy : new int[] {3, 2, 3}) {
+            var item = new Command.AppendItem(id("t/0"), 0, 0, 0, 1, 0, ByteBuffer.allocate(1), Command.ANY_OFFSET, 0);
+            accept(new Command.Append(
+                    1, List.of(item.withKeys(new KeyChecks(null, null, null, null, 0, null, routedBy)))));
+        }
+        assertThat(boundaries().getFirst())
+                .isEqualTo(new Boundaries(3, List.of(new Boundary(2, 1), new Boundary(3, 2))));
+    }
+
+    @Test
+    void aValueThatWaitsForTheTrimsOfTwoPartitionsIsGoneAfterTheFirst() {
+        accept(new Command.CreateSeries(1, "t", 3, Map.of(), ""));
+        List.of("t/0", "t/1", "t/2").forEach(this::append);
+        var value = new OffsetRanges.Builder();
+        value.add(0, 1);
+        OffsetRanges offsets = value.build();
+        accept(new Command.Supersede(id("t/0"), offsets, id("t/1"), 1));
+        accept(new Command.Supersede(id("t/0"), offsets, id("t/2"), 1));
+        assertThat(logs.state.keys().isPending(id("t/1"), 0, 0)).isTrue();
+
+        accept(new Command.Trim("t/2", id("t/2"), 1));
+
+        assertThat(logs.state.keys().isPending(id("t/1"), 0, 0)).isFalse();
+        assertThat(logs.state.keys().isSuperseded(id("t/0"), 0)).isTrue();
     }
 
     @Test
