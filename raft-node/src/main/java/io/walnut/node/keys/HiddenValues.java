@@ -136,6 +136,57 @@ public final class HiddenValues {
         return hidden;
     }
 
+    /**
+     * Returns the offsets of the {@linkplain BatchView#isRedundant redundant copies} for which the candidates speak, by the ids of their logs.
+     * Leaves out those that no older record of their key can precede.
+     *
+     * @param candidates at most one for each key
+     * @throws TimeoutException also while an open transaction hides such a copy
+     */
+    Map<Long, SortedSet<Long>> copiesOf(long logId, List<Candidate> candidates) throws IOException, TimeoutException {
+        LogStateMachine state = pages.state();
+        Map<Long, SortedSet<Long>> copies = new TreeMap<>();
+        Map<ByteBuffer, Candidate> byKey = new HashMap<>();
+        candidates.forEach(record -> byKey.put(record.key, record));
+        for (Search search : searches(state, logId, candidates)) {
+            LogInfo other = search.other;
+            long first = firstUncompactedCopy(other.id());
+            if (first >= other.endOffset()) {
+                continue;
+            }
+            long stable = state.transactions().stableOffset(other.id()).orElse(other.endOffset());
+            RecordScan.Visitor isNoCopy = (_, record, _) -> !record.isRedundant() || !byKey.containsKey(record.key());
+            if (new RecordScan(pages, other.id()).visit(stable, other.endOffset(), isNoCopy) < other.endOffset()) {
+                throw new TimeoutException("an open Kafka transaction in '" + other.name() + "' hides a delete");
+            }
+            var byOffset = byNewestOffsetDespiteLosses(search, byKey, stable).tailMap(first, true);
+            eachNewest(other, byOffset, (own, offset, record) -> {
+                if (speaksFor(logId, own, other.id(), offset, record)) {
+                    copies.computeIfAbsent(other.id(), _ -> new TreeSet<>()).add(offset);
+                }
+            });
+        }
+        return copies;
+    }
+
+    /** Returns the lowest offset at which a log can have a redundant copy that follows an older record of its key. */
+    long firstUncompactedCopy(long logId) {
+        LogStateMachine state = pages.state();
+        return state.batches()
+                .span(logId, 0, 0)
+                .filter(_ -> state.logs().policy(logId).compactByKey()
+                        && state.logs().boundaries(logId).last() > 0)
+                .map(span -> span.compaction().cleanOffset())
+                .orElse(Long.MAX_VALUE);
+    }
+
+    /** Returns whether a record is a redundant copy, and the candidate may be all that tells a reader that the values before it are gone. */
+    private boolean speaksFor(long logId, Candidate own, long otherId, long offset, BatchView record)
+            throws IOException {
+        return record.isRedundant()
+                && (!own.isValue || isAfter(logId, own, WriteOrder.of(pages, otherId, offset, false)));
+    }
+
     /** Adds, for each candidate, the offset of the last record of its key that another partition got before it. */
     private void addOlderRecords(long logId, LogInfo other, Map<Long, Candidate> byNewestOffset, Set<Long> found)
             throws IOException, TimeoutException {
@@ -204,28 +255,37 @@ public final class HiddenValues {
             throws IOException {
         long otherId = search.other.id();
 
-        // A record that is gone by now has expired, or has a successor that is newer than every candidate.
-        RecordScan.Visitor compare = (offset, value, _) -> {
-            Candidate own = byOffset.get(offset);
-            if (own != null
-                    && own.key.equals(value.key())
-                    && (value.deletes()
-                            ? own.outlastsCopies
-                                    && value.isRedundant()
-                                    && (!own.isValue
-                                            || isAfter(logId, own, WriteOrder.of(pages, otherId, offset, false)))
-                            : isAfter(logId, own, WriteOrder.of(pages, otherId, offset, true)))) {
+        eachNewest(search.other, byOffset, (own, offset, record) -> {
+            if (record.deletes()
+                    ? own.outlastsCopies && speaksFor(logId, own, otherId, offset, record)
+                    : isAfter(logId, own, WriteOrder.of(pages, otherId, offset, true))) {
                 found.accept(own, offset);
+            }
+        });
+    }
+
+    private interface Comparison {
+        void compare(Candidate own, long offset, BatchView record) throws IOException;
+    }
+
+    /** Visits the newest record that the key of each candidate has in another partition. */
+    private void eachNewest(LogInfo other, NavigableMap<Long, Candidate> byOffset, Comparison comparison)
+            throws IOException {
+        // A record that is gone by now has expired, or has a successor that is newer than every candidate.
+        RecordScan.Visitor compare = (offset, record, _) -> {
+            Candidate own = byOffset.get(offset);
+            if (own != null && own.key.equals(record.key())) {
+                comparison.compare(own, offset, record);
             }
             return true;
         };
-        for (Long from = byOffset.ceilingKey(search.other.startOffset()); from != null; ) {
+        for (Long from = byOffset.ceilingKey(other.startOffset()); from != null; ) {
             long last = from;
             Long next = byOffset.higherKey(last);
             for (; next != null && next - last <= SCANNED_GAP; next = byOffset.higherKey(last)) {
                 last = next;
             }
-            long _ = new RecordScan(pages, otherId).skippingLosses().visit(from, last + 1, compare);
+            long _ = new RecordScan(pages, other.id()).skippingLosses().visit(from, last + 1, compare);
             from = next;
         }
     }

@@ -82,7 +82,7 @@ class GrowthOrderTest {
         topic.appendAll(
                 new AppendCondition(-1, 0),
                 IntStream.range(0, KEYS)
-                        .mapToObj(key -> Record.of(("k" + key).getBytes(UTF_8), ("" + round).getBytes(UTF_8)))
+                        .mapToObj(key -> record("k" + key, round))
                         .toList());
     }
 
@@ -571,6 +571,40 @@ class GrowthOrderTest {
         assertThat(records(topic.read(topic.offsets(OffsetSelector.START)), 3))
                 .map(StoredRecord::isDelete)
                 .containsExactly(false, true);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"trim", "limit", "deletion"})
+    void theValuesOfAKeyGoBeforeItsDeleteDoes(String removal) throws Exception {
+        PartitionedLog topic = walnut.partitioned(removal);
+        var settings = LogSettings.KEEP_ALL.withCompactByKey(true).withMinCompactionLag(Duration.ofDays(1));
+        topic.create(2, settings);
+        byte[] key = "k0".getBytes(UTF_8);
+        String former = topic.partition(key).name();
+        var _ = walnut.append(former, record("k0", 0), record("other", 1), record("k0", 2), record("other", 3));
+        topic.grow(3);
+        String home = topic.partition(key).name();
+        var _ = topic.append(Record.delete(key));
+        var _ = walnut.append(home, record("last", 4));
+
+        switch (removal) {
+            case "trim" -> walnut.trim(home, 1);
+            case "limit" -> {
+                var _ = walnut.alter(home, settings.withMaxRecords(1));
+                await("the delete is gone", () -> walnut.describe(home).startOffset() == 1);
+            }
+            default -> ports.cli("", "log rm " + home + " --force");
+        }
+
+        assertThat(readAll(walnut.partitioned(removal)))
+                .isEqualTo(removal.equals("deletion") ? List.of(1, 3) : List.of(1, 3, 4));
+        assertThat(records(topic.read(Map.of(former, 0L)), Integer.MAX_VALUE))
+                .map(StoredRecord::isDelete)
+                .containsExactly(false, false, true);
+    }
+
+    private static Record record(String key, int round) {
+        return Record.of(key.getBytes(UTF_8), ("" + round).getBytes(UTF_8));
     }
 
     @Test
