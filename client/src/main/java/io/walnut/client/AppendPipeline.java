@@ -370,7 +370,7 @@ final class AppendPipeline implements AppendCall.Listener {
                     .request(log, batch.batch)
                     .setProducer(pending.stamp(batch))
                     .setTraceparent(batch.traceparent);
-            open.send((batch.topicPart == null ? request : request.setTopicPart(batch.topicPart)).build());
+            open.send((batch.route == null ? request : request.mergeFrom(batch.route)).build());
         }
     }
 

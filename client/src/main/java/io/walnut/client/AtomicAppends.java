@@ -73,7 +73,7 @@ final class AtomicAppends {
                         "the batches have " + bytes + " bytes or more together; no cluster accepts more than "
                                 + MAX_BYTES + " (the highest limits.entry-size): append less at once");
             }
-            request.addAppends(append.condition().request(log, batch));
+            request.addAppends(append.condition().request(log, batch).setRoutedBy(RoutedRecords.routedBy(append)));
         }
         for (CursorMove move : moves) {
             request.addMoves(move.protocol());

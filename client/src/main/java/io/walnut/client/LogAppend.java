@@ -11,7 +11,7 @@ import java.util.List;
  */
 public record LogAppend(String log, AppendCondition condition, List<Record> records) {
     public LogAppend {
-        records = List.copyOf(records);
+        records = records instanceof RoutedRecords ? records : List.copyOf(records);
     }
 
     /** Creates an append without a condition. */

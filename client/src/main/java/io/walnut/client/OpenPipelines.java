@@ -1,8 +1,8 @@
 package io.walnut.client;
 
 import io.walnut.client.AppendPipeline.AfterFailure;
+import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.EncodedBatch;
-import io.walnut.protocol.v1.TopicPart;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
@@ -52,10 +52,10 @@ final class OpenPipelines {
         return append(log, records, condition, null);
     }
 
-    /** Like the overload above. With a {@code topicPart}, the writer epoch applies to all partitions of the topic. */
-    PendingBatch append(String log, EncodedBatch records, AppendCondition condition, @Nullable TopicPart topicPart) {
+    /** Like the overload above. The request gets the fields of {@code route}. */
+    PendingBatch append(String log, EncodedBatch records, AppendCondition condition, @Nullable AppendRequest route) {
         PendingBatch batch = new PendingBatch(records, condition, cluster.newDeadline());
-        batch.topicPart = topicPart;
+        batch.route = route;
         batch.resolver = AppendAttempts.resolver(cluster, log, batch.left);
         batch.trace(cluster.tracer(), log, false);
         try {

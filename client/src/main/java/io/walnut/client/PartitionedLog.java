@@ -160,11 +160,7 @@ public final class PartitionedLog {
             if (parts.size() > 1 || condition.hasKeys()) {
                 return send(parts).get(0);
             }
-            try {
-                return walnut.appendToLog(first.append().log(), condition, first.topicPart(), records);
-            } finally {
-                routing.sent(parts);
-            }
+            return walnut.appendToLog(first.append().log(), condition, first.route(), records);
         });
     }
 
@@ -192,11 +188,7 @@ public final class PartitionedLog {
         routing.awaitInFlight();
         var request = AppendAllRequest.newBuilder();
         parts.forEach(part -> request.addAppends(part.request()));
-        try {
-            return walnut.atomicAppends.append(request.build());
-        } finally {
-            routing.sent(parts);
-        }
+        return walnut.atomicAppends.append(request.build());
     }
 
     /**
@@ -231,15 +223,15 @@ public final class PartitionedLog {
                 log,
                 BatchEncoder.encode(record),
                 AppendCondition.NONE,
-                parts.get(0).topicPart());
-        routing.noteInFlight(log, batch);
-        routing.sent(parts);
+                parts.get(0).route());
+        routing.noteInFlight(parts.get(0), batch);
         return batch.future;
     }
 
     /**
      * Groups records by partition. Records keep their order, and those
-     * without a key stay together. In a compacted topic, a delete also goes to each other partition that has a value of its key.
+     * without a key stay together. In a compacted topic, a delete also goes to each other partition that has a value of its key. Pass
+     * the result to {@link Walnut#appendAll}, or return it from a handler, so that the keys keep their order if the topic has grown meanwhile.
      */
     public List<LogAppend> split(List<Record> records) {
         return split(AppendCondition.NONE, records);

@@ -1,8 +1,8 @@
 package io.walnut.client;
 
+import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.ProducerStamp;
-import io.walnut.protocol.v1.TopicPart;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -20,7 +20,7 @@ final class PendingBatch {
 
     /** Null unless the batch is appended through the name of a topic. Set before the batch is submitted. */
     @Nullable
-    TopicPart topicPart;
+    AppendRequest route;
 
     final Deadline deadline;
     final CompletableFuture<Appended> future = new CompletableFuture<>();

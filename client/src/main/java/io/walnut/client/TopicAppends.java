@@ -101,7 +101,6 @@ final class TopicAppends {
                 () -> rerouting(() -> {
                     var routed = request.toBuilder().clearAppends();
                     List<Integer> firsts = new ArrayList<>();
-                    List<Runnable> afterwards = new ArrayList<>();
                     for (AppendRequest append : request.getAppendsList()) {
                         AppendCondition condition = appends.get(firsts.size()).condition();
                         PartitionedLog topic = known.get(append.getLog());
@@ -111,15 +110,10 @@ final class TopicAppends {
                         } else {
                             List<TopicRouting.Part> parts = topic.routing.split(condition, records(append), true);
                             parts.forEach(part -> routed.addAppends(part.request()));
-                            afterwards.add(() -> topic.routing.sent(parts));
                         }
                     }
-                    try {
-                        List<Appended> appended = send.apply(routed.build());
+                    List<Appended> appended = send.apply(routed.build());
                         return firsts.stream().map(appended::get).toList();
-                    } finally {
-                        afterwards.forEach(Runnable::run);
-                    }
                 }));
     }
 

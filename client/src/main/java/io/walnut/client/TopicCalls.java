@@ -1,7 +1,5 @@
 package io.walnut.client;
 
-import io.walnut.protocol.v1.AddBoundaryRequest;
-import io.walnut.protocol.v1.AddBoundaryResponse;
 import io.walnut.protocol.v1.AlterTopicRequest;
 import io.walnut.protocol.v1.AlterTopicResponse;
 import io.walnut.protocol.v1.AppendRequest;
@@ -40,8 +38,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The calls on a name that may stand for a topic or a log. Thread-safe. */
 final class TopicCalls {
-    private static final int BOUNDARIES_STATE_VERSION = 6;
-
     private final ClusterAccess cluster;
     private final RetryingCaller caller;
     private final TopicReference topic;
@@ -100,19 +96,6 @@ final class TopicCalls {
     void grow(int partitions) {
         var request = GrowTopicRequest.newBuilder().setTopic(pinned()).setPartitions(partitions);
         GrowTopicResponse unused = caller.call(TopicServiceGrpc.getGrowTopicMethod(), request.build());
-    }
-
-    /** Makes consumers finish the records so far before they get later ones. Does nothing if the cluster's state is too old. */
-    void addBoundary() {
-        try {
-            if (new StateVersionCheck(cluster).hasReached(BOUNDARIES_STATE_VERSION)) {
-                AddBoundaryResponse unused = caller.call(
-                        TopicServiceGrpc.getAddBoundaryMethod(),
-                        AddBoundaryRequest.newBuilder().setTopic(topic).build());
-            }
-        } catch (WalnutException.LogNotFound | WalnutException.PermissionDenied e) {
-            // The append that follows gets its own answer.
-        }
     }
 
     void fence(long writerEpoch) {

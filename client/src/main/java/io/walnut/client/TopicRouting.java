@@ -52,18 +52,13 @@ final class TopicRouting {
         AppendRequest request() {
             var request = append.condition()
                     .request(append.log(), BatchEncoder.encode(append.records().toArray(Record[]::new)));
-            TopicPart part = topicPart();
-            return (part == null ? request : request.setTopicPart(part)).build();
+            return request.mergeFrom(route()).build();
         }
 
-        @Nullable
-        TopicPart topicPart() {
-            return scope == null
-                    ? null
-                    : scope.toBuilder()
-                            .setCopies(copies)
-                            .setPartitions(hasKey(append.records()) ? partitions : 0)
-                            .build();
+        /** Returns the fields of the request that say how the records were routed. */
+        AppendRequest route() {
+            var fields = AppendRequest.newBuilder().setRoutedBy(RoutedRecords.routedBy(append));
+            return (scope == null ? fields : fields.setTopicPart(scope.toBuilder().setCopies(copies))).build();
         }
     }
 
@@ -83,7 +78,7 @@ final class TopicRouting {
     /** How often records have been routed by another number than those before them. Guarded by this. */
     private long switches;
 
-    /** How many of these switches a boundary has followed. */
+    /** For how many of these switches the appends in flight have been awaited. */
     private final AtomicLong settled = new AtomicLong();
 
     TopicRouting(ClusterAccess cluster, String name, TopicCalls calls) {
@@ -152,8 +147,10 @@ final class TopicRouting {
         return loaded;
     }
 
-    void noteInFlight(String log, PendingBatch batch) {
+    void noteInFlight(Part part, PendingBatch batch) {
+        String log = part.append.log();
         inFlight.put(log, batch);
+        noteSent(part.partitions);
         CompletableFuture<?> unused = batch.future.whenComplete((appended, failure) -> inFlight.remove(log, batch));
     }
 
@@ -179,11 +176,10 @@ final class TopicRouting {
         deferred.awaitEarlier();
         List<Part> parts = route(condition, records, scoped);
         if (hasKey(records)) {
-            // The records that went by the old number may have been appended after the topic's own boundary.
+            // Another thread may have loaded the new number just before an append went by the old one.
             long due = routeBy(parts.get(0).partitions);
             if (due > settled.get()) {
                 awaitInFlight();
-                calls.addBoundary();
                 settled.accumulateAndGet(due, Math::max);
             }
         }
@@ -220,9 +216,9 @@ final class TopicRouting {
         return switches;
     }
 
-    /** Called when an append has ended or is {@linkplain #noteInFlight noted}. Another thread may have switched to a new number meanwhile. */
-    synchronized void sent(List<Part> parts) {
-        switches += parts.isEmpty() || routedBy == 0 || routedBy == parts.get(0).partitions ? 0 : 1;
+    /** Another thread may have switched to a new number since these records were routed. */
+    private synchronized void noteSent(int partitions) {
+        switches += routedBy == 0 || routedBy == partitions ? 0 : 1;
     }
 
     private List<Part> route(AppendCondition condition, List<Record> records, boolean scoped) {
@@ -311,9 +307,11 @@ final class TopicRouting {
         for (var log : byLog.entrySet()) {
             List<Record> copied = copies.getOrDefault(log.getKey(), List.of());
             log.getValue().addAll(scope == null ? List.of() : copied);
+            List<Record> own = hasKey(log.getValue()) && !log.getKey().equals(name)
+                    ? new RoutedRecords(log.getValue(), log.getKey(), partitions)
+                    : log.getValue();
             parts.add(new Part(
-                    new LogAppend(
-                            log.getKey(), log.getKey().equals(conditional) ? condition : withoutKey, log.getValue()),
+                    new LogAppend(log.getKey(), log.getKey().equals(conditional) ? condition : withoutKey, own),
                     copied.size(),
                     scope,
                     partitions));

@@ -2,7 +2,7 @@ package io.walnut.client;
 
 import io.grpc.ClientInterceptor;
 import io.grpc.ManagedChannel;
-import io.walnut.protocol.v1.TopicPart;
+import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.WebHookRules;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -154,7 +154,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         });
     }
 
-    Appended appendToLog(String log, AppendCondition condition, @Nullable TopicPart topicPart, Record... records) {
+    Appended appendToLog(String log, AppendCondition condition, @Nullable AppendRequest route, Record... records) {
         versions.checkDueTimes(records);
         if (condition.hasKeys()) { // with a producer of its own, so that a refusal does not disturb other appends
             return atomicAppends
@@ -166,7 +166,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
             throw ClientErrors.interrupted("append to log '" + log + "'", false, null);
         }
         return pipelines
-                .append(log, BatchEncoder.encode(records), condition, topicPart)
+                .append(log, BatchEncoder.encode(records), condition, route)
                 .await(log);
     }
 

@@ -73,7 +73,8 @@ final class AppendMessages {
                 false,
                 condition.getLog().isEmpty() ? null : condition.getLog(),
                 request.hasTopicPart() ? part(request.getTopicPart()) : null,
-                request.getKeyVersionsList());
+                request.getKeyVersionsList(),
+                Math.max(0, request.getRoutedBy()));
     }
 
     private static NewBatch.TopicPart part(TopicPart part) {
@@ -82,8 +83,7 @@ final class AppendMessages {
                 Math.max(0, part.getCopies()),
                 part.hasKey()
                         ? new NewBatch.RoutedKey(key.getContentHash(), key.getPlacement(), key.getRepeat())
-                        : null,
-                Math.max(0, part.getPartitions()));
+                        : null);
     }
 
     static TopicPart protocol(NewBatch.TopicPart part) {

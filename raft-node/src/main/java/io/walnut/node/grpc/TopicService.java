@@ -20,8 +20,6 @@ import io.walnut.node.service.topic.TopicDescription;
 import io.walnut.node.service.topic.TopicOperations;
 import io.walnut.node.service.topic.TopicRoute;
 import io.walnut.node.service.topic.TopicSummary;
-import io.walnut.protocol.v1.AddBoundaryRequest;
-import io.walnut.protocol.v1.AddBoundaryResponse;
 import io.walnut.protocol.v1.AlterTopicRequest;
 import io.walnut.protocol.v1.AlterTopicResponse;
 import io.walnut.protocol.v1.AppendRequest;
@@ -276,14 +274,6 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
                 found.ends().forEach(end -> partition.addNumbers(end.number()).addEndOffsets(end.endOffset()));
             }
             return response.build();
-        });
-    }
-
-    @Override
-    public void addBoundary(AddBoundaryRequest request, StreamObserver<AddBoundaryResponse> client) {
-        errors.answer(client, () -> {
-            topics.addBoundary(CallContexts.current(), name(request.getTopic()));
-            return AddBoundaryResponse.getDefaultInstance();
         });
     }
 

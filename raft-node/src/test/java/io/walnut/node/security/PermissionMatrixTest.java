@@ -104,7 +104,6 @@ class PermissionMatrixTest {
             Purge                | delete   | name: '%s'
             FindOffsets          | read     | topic {name: '%s'}
             FindBoundaries       | read     | log: '%s'
-            AddBoundary          | append   | topic {name: '%s'}
             ReadHistory          | read     | topic {name: '%s'}
             RouteRecords         | append   | topic {name: '%s'}
             ListTopics           | some     | prefix: '%s'

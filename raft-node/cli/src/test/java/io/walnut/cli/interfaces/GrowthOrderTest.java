@@ -250,7 +250,7 @@ class GrowthOrderTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"append", "appendAll", "appendAsync"})
+    @ValueSource(strings = {"append", "appendAll", "appendAsync", "split"})
     void aProducerThatHasNotNoticedAGrowthKeepsItsPlaceAmongOthers(String call) {
         PartitionedLog topic = create(call, 3);
         List<Walnut> clients = new ArrayList<>();
@@ -270,6 +270,7 @@ class GrowthOrderTest {
                 var _ = switch (call) {
                     case "append" -> producer.append(record);
                     case "appendAll" -> producer.appendAll(new AppendCondition(-1, 0), List.of(record));
+                    case "split" -> clients.get(key).appendAll(producer.split(List.of(record)));
                     default -> producer.appendAsync(record).join();
                 };
                 assertThat(producer.logs()).hasSize(4);

@@ -90,6 +90,7 @@ public record NewBatch(
      * @param anyRecords whether a repeat may have other records, as the second delivery of a web hook has another signature
      * @param keyLog the partition in which {@code keyOffset} was seen, if the caller has named it
      * @param versions the texts of the {@link KeyVersion}s that keys must still have. One for {@code conditionKey} replaces its offset
+     * @param routedBy the number of partitions by which the keys of the records were routed, or 0
      */
     public record Keys(
             @Nullable String idempotencyKey,
@@ -98,7 +99,8 @@ public record NewBatch(
             boolean anyRecords,
             @Nullable String keyLog,
             @Nullable TopicPart topic,
-            List<String> versions) {
+            List<String> versions,
+            int routedBy) {
         public static final Keys NONE = new Keys(null, null, KeyChecks.ABSENT);
 
         public Keys(@Nullable String idempotencyKey, @Nullable ByteBuffer conditionKey, long keyOffset) {
@@ -110,23 +112,23 @@ public record NewBatch(
                 @Nullable ByteBuffer conditionKey,
                 long keyOffset,
                 boolean anyRecords) {
-            this(idempotencyKey, conditionKey, keyOffset, anyRecords, null, null, List.of());
+            this(idempotencyKey, conditionKey, keyOffset, anyRecords, null, null, List.of(), 0);
         }
 
         public Keys withKeyLog(@Nullable String log) {
-            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, log, topic, versions);
+            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, log, topic, versions, routedBy);
         }
 
-        public Keys withTopic(@Nullable TopicPart part) {
-            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, keyLog, part, versions);
+        public Keys withRoute(@Nullable TopicPart part, int partitions) {
+            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, keyLog, part, versions, partitions);
         }
 
         public Keys withoutCondition() {
-            return new Keys(idempotencyKey, null, KeyChecks.ABSENT, anyRecords, null, topic, List.of());
+            return new Keys(idempotencyKey, null, KeyChecks.ABSENT, anyRecords, null, topic, List.of(), routedBy);
         }
 
         public Keys withVersions(List<String> texts) {
-            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, keyLog, topic, texts);
+            return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, keyLog, topic, texts, routedBy);
         }
 
         boolean hasCondition() {
@@ -139,13 +141,8 @@ public record NewBatch(
      *
      * @param copies the number of records at the end of the batch that are copies of deletes
      * @param key what routing has determined about the idempotency key
-     * @param partitions the number by which the keys of the batch were routed, or 0
      */
-    public record TopicPart(int copies, @Nullable RoutedKey key, int partitions) {
-        public TopicPart(int copies, @Nullable RoutedKey key) {
-            this(copies, key, 0);
-        }
-    }
+    public record TopicPart(int copies, @Nullable RoutedKey key) {}
 
     /** The content hash of all parts together, and the other fields of {@link KeyChecks.TopicKey}. */
     public record RoutedKey(long contentHash, long placement, boolean repeat) {}
@@ -273,7 +270,7 @@ public record NewBatch(
     }
 
     int routedBy() {
-        return keys.topic == null ? 0 : keys.topic.partitions;
+        return keys.routedBy;
     }
 
     int sizeBytes() {

@@ -221,22 +221,6 @@ public final class LogCatalog {
         }
     }
 
-    /** Adds a boundary to a topic that has one already, for a caller that may have appended by an outdated number of partitions. */
-    @ServiceInternal
-    public void addBoundary(CallContext call, LogSeries series) throws ServiceException {
-        if (series.count() == 0
-                || replica.logs().boundaries(series.firstLogId()).last() == 0) {
-            return;
-        }
-        try {
-            LogInfo _ = wait.forChange(call, add(new Command.GrowSeries(leader.nowMs(), series, series.count())));
-        } catch (ServiceException.Rejected e) {
-            if (e.reason != Result.Reason.SERIES_CHANGED) { // that change has added a boundary
-                throw e;
-            }
-        }
-    }
-
     /**
      * Adds the queues of partition 0 to the new partitions, starting at offset 0. Needed only if the state does not store topics. Skips
      * Kafka's share groups, which choose their own start.

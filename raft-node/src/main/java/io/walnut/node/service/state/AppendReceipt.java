@@ -51,6 +51,7 @@ public record AppendReceipt(
     private static boolean isOutdated(AppendItem item, LogReplica replica) {
         int routedBy = item.keys().routedBy();
         return routedBy > 0
+                && replica.logs().boundaries(item.logId()).last() > 0
                 && replica.find(item.logId())
                         .flatMap(log -> replica.topics().of(log.name()))
                         .filter(topic -> topic.partitions() != routedBy)

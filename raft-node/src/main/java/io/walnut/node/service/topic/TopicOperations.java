@@ -268,13 +268,6 @@ public final class TopicOperations {
         }
     }
 
-    /** See {@link LogCatalog#addBoundary}. */
-    public void addBoundary(CallContext call, TopicName name) throws ServiceException {
-        admit(call, ServiceOperation.APPEND, name);
-        leader.requireLeader();
-        catalog.addBoundary(call, lookup.resolve(call, name, Consistency.LINEARIZABLE));
-    }
-
     /**
      * Returns the boundaries of the topic of a log, in the partitions that the caller may read. Omits partitions without any.
      *

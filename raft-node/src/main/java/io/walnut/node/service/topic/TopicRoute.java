@@ -69,10 +69,7 @@ public record TopicRoute(
                 .withLogId(batch.logId())
                 .withKeys(
                         (partition == conditional ? batch.keys() : batch.keys().withoutCondition())
-                                .withTopic(
-                                        scope == null
-                                                ? null
-                                                : new NewBatch.TopicPart(part.copies, scope.key(), series.count())))));
+                                .withRoute(scope == null ? null : new NewBatch.TopicPart(part.copies, scope.key()), scope == null ? 0 : series.count()))));
         return parts;
     }
 

@@ -423,7 +423,7 @@ public sealed interface Command {
 
     /**
      * Adds logs to a series. The new logs inherit from its {@code TopicState} or, in an older state, get the settings of its first log. From
-     * {@link StateVersion#BOUNDARIES} on, it also adds a boundary, and {@code newCount} may be the current size.
+     * {@link StateVersion#BOUNDARIES} on, it also adds a boundary.
      */
     record GrowSeries(long timestampMs, LogSeries series, int newCount) implements Command {}
 
@@ -777,7 +777,6 @@ public sealed interface Command {
             case Compact compact when !compact.compaction().holds().isEmpty() -> StateVersion.DELETE_HOLDS;
             case Compact compact when compact.lagMs() != Compact.ANY_LAG -> StateVersion.LAG_CHECKS;
             case EndTransaction end when end.endsEpoch() -> StateVersion.EPOCH_PER_TRANSACTION;
-            case GrowSeries grow when grow.newCount() == grow.series().count() -> StateVersion.BOUNDARIES;
             case PinTransaction _ -> StateVersion.PINNED_TRANSACTIONS;
             case ChangeAccess _ -> StateVersion.ACCESS_TABLE;
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;

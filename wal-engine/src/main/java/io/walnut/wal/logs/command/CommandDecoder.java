@@ -153,7 +153,7 @@ final class CommandDecoder {
                         first, bytes.string(), seriesCount(bytes, 1), changes(bytes), attributes(bytes));
             case 23 -> {
                 LogSeries series = series(bytes.i64(), bytes, 1);
-                yield new Command.GrowSeries(first, series, seriesCount(bytes, series.count()));
+                yield new Command.GrowSeries(first, series, seriesCount(bytes, series.count() + 1L));
             }
             case 24 ->
                 new Command.ConfigureSeries(

@@ -197,8 +197,7 @@ public record HeapLimit(long bytes) {
                 case Command.Configure configure when configure.create() -> create(configure.name());
                 case Command.Configure configure -> addExtras(state.log(configure.name()));
                 case Command.CreateSeries create -> create(create.name() + "/0");
-                case Command.GrowSeries growth ->
-                    growth.newCount() == growth.series().count() ? grow(Kind.LOGS) : add(Kind.LOGS);
+                case Command.GrowSeries _ -> add(Kind.LOGS);
                 case Command.ConfigureSeries configure -> configure(configure);
                 case Command.ConfigureTopicQueue _, Command.MoveTopicCursor _ ->
                     seriesBytes(state, command) > 0 ? add(Kind.CURSORS) : null;

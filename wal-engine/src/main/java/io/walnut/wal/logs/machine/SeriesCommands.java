@@ -52,12 +52,6 @@ final class SeriesCommands {
 
     Result grow(Command.GrowSeries grow) {
         LogSeries old = grow.series();
-        if (grow.newCount() == old.count()) {
-            return withLogs(old, logs -> {
-                topics.addBoundary(logs.getFirst());
-                return LogStateMachine.done(logs.getFirst());
-            });
-        }
         var grown = new LogSeries(old.name(), old.firstLogId(), grow.newCount());
         return withLogs(
                 old,

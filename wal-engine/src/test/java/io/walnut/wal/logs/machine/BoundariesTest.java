@@ -55,14 +55,15 @@ class BoundariesTest {
         append("t/0");
         accept(new Command.Delete("t/3", id("t/3")));
         append("t/2");
-        accept(grow(3));
+        accept(grow(4));
         logs.restart();
 
         assertThat(boundaries())
                 .containsExactly(
                         new Boundaries(4, List.of(new Boundary(1, 1), new Boundary(3, 2))),
                         new Boundaries(4, List.of(new Boundary(2, 1))),
-                        new Boundaries(4, List.of(new Boundary(4, 1))));
+                        new Boundaries(4, List.of(new Boundary(4, 1))),
+                        new Boundaries(4, List.of()));
         assertThat(List.of(0, 1, 2).stream().map(boundaries().getFirst()::after))
                 .containsExactly(new Boundary(1, 1), new Boundary(3, 2), Boundary.FUTURE);
         assertThat(logs.state.check()).isEmpty();
@@ -125,7 +126,6 @@ class BoundariesTest {
         accept(new Command.CreateSeries(1, "t", 2, Map.of(), ""));
         append("t/0");
         accept(grow(3));
-        assertThat(logs.refusal(grow(3))).isNotNull();
         assertThat(boundaries()).containsOnly(Boundaries.NONE);
 
         var copy = new LogState(1, new byte[] {'c'}, 0);
