@@ -83,7 +83,7 @@ import org.jspecify.annotations.Nullable;
  *            | if returned: offset v | original name u16 + UTF-8
  *            | if key metadata is flagged: generation v | forgotten LSN v | forgotten end v | home size + 1 v | stray end v | deleted end v
  *              | switches v | offset v ...
- *            | if boundaries are flagged: last number v | count v | (number v | end offset v) ...
+ *            | if boundaries are flagged: last number v | count v | (number v | end offset v | resizes v) ...
  *  packs     see {@link ImagePacks}
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
@@ -459,6 +459,7 @@ public final class Image {
         for (Boundaries.Boundary boundary : boundaries.ends()) {
             putVarint(out, boundary.number());
             putVarint(out, boundary.endOffset());
+            putVarint(out, boundary.resizes() ? 1 : 0);
         }
     }
 

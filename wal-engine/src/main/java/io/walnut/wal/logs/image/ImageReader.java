@@ -390,9 +390,9 @@ public final class ImageReader {
     private static Boundaries readBoundaries(ImageInput in, LogState log) throws IOException, MalformedException {
         long last = in.varint();
         List<Boundaries.Boundary> ends = new ArrayList<>();
-        var before = new Boundaries.Boundary(0, 0);
+        var before = new Boundaries.Boundary(0, 0, false);
         for (long left = in.varint(); left != 0; left--) {
-            var next = new Boundaries.Boundary(in.varint(), in.varint());
+            var next = new Boundaries.Boundary(in.varint(), in.varint(), in.varint() != 0);
             if (next.number() <= before.number() || next.number() > last || next.endOffset() <= before.endOffset()) {
                 throw new MalformedException("log '" + log.name() + "' has " + next + " after " + before
                         + "; expected ascending offsets, and ascending numbers up to " + last);

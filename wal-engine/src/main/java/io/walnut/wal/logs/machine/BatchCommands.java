@@ -137,7 +137,7 @@ final class BatchCommands {
         List<LogState> fenced = new ArrayList<>();
         List<Runnable> topicFences = new ArrayList<>();
         Collection<LogState> outdated = state.topicCommands.withOutdatedRoutes(items);
-        outdated.forEach(state.topicCommands::addBoundary);
+        outdated.forEach(first -> state.topicCommands.addBoundary(first, false));
         for (int slot = 0; slot < items.size(); slot++) {
             AppendItem item = items.get(slot);
             LogState log = byId.forChange(item.logId());
@@ -191,7 +191,7 @@ final class BatchCommands {
             }
         }
         topicFences.forEach(Runnable::run);
-        outdated.forEach(state.topicCommands::addBoundary);
+        outdated.forEach(first -> state.topicCommands.addBoundary(first, false));
         // Do this last, because an abort changes other logs, which an atomic append has already checked.
         fenced.forEach(log -> transactions.fenceWriters(log, timestampMs));
         return new Result.Appends(outcomes);

@@ -66,7 +66,7 @@ final class SeriesCommands {
                     });
                     if (stored && result instanceof Result.Done) {
                         topics.store(first, first.topic().withPartitions(grow.newCount()));
-                        topics.addBoundary(first);
+                        topics.addBoundary(first, true);
                     }
                     return result;
                 }));

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
@@ -275,7 +276,7 @@ final class TopicCommands {
 
     private void partitionsChanged(LogState first) {
         if (keepsOrder(first)) {
-            addBoundary(first);
+            addBoundary(first, true);
         }
     }
 
@@ -331,8 +332,12 @@ final class TopicCommands {
                         .toList();
     }
 
-    /** Notes where each partition ends, because keys may have other partitions from now on. */
-    void addBoundary(LogState first) {
+    /**
+     * Notes where each partition ends, because keys may have other partitions from now on.
+     *
+     * @param resizes whether the reason is a new size of the topic, and not a late producer
+     */
+    void addBoundary(LogState first, boolean resizes) {
         if (state.version() < StateVersion.BOUNDARIES) {
             return;
         }
@@ -344,7 +349,7 @@ final class TopicCommands {
         partitions.forEach(state.byId::beforeChange);
         synchronized (first) { // see TopicTable.boundaries
             for (LogState log : partitions) {
-                log.setBoundaries(log.boundaries().with(last + 1, log.endOffset(), partitions.size()));
+                log.setBoundaries(log.boundaries().with(new Boundaries.Boundary(last + 1, log.endOffset(), resizes), partitions.size()));
             }
         }
     }

@@ -60,12 +60,12 @@ class BoundariesTest {
 
         assertThat(boundaries())
                 .containsExactly(
-                        new Boundaries(4, List.of(new Boundary(1, 1), new Boundary(3, 2))),
-                        new Boundaries(4, List.of(new Boundary(2, 1))),
-                        new Boundaries(4, List.of(new Boundary(4, 1))),
+                        new Boundaries(4, List.of(new Boundary(1, 1, true), new Boundary(3, 2, true))),
+                        new Boundaries(4, List.of(new Boundary(2, 1, true))),
+                        new Boundaries(4, List.of(new Boundary(4, 1, true))),
                         new Boundaries(4, List.of()));
         assertThat(List.of(0, 1, 2).stream().map(boundaries().getFirst()::after))
-                .containsExactly(new Boundary(1, 1), new Boundary(3, 2), Boundary.FUTURE);
+                .containsExactly(new Boundary(1, 1, true), new Boundary(3, 2, true), Boundary.FUTURE);
         assertThat(logs.state.check()).isEmpty();
     }
 
@@ -79,7 +79,7 @@ class BoundariesTest {
                     1, List.of(item.withKeys(new KeyChecks(null, null, null, null, 0, null, routedBy)))));
         }
         assertThat(boundaries().getFirst())
-                .isEqualTo(new Boundaries(3, List.of(new Boundary(2, 1), new Boundary(3, 2))));
+                .isEqualTo(new Boundaries(3, List.of(new Boundary(2, 1, false), new Boundary(3, 2, false))));
     }
 
     @Test
@@ -115,9 +115,21 @@ class BoundariesTest {
     void aPartitionKeepsTheNewestBoundaries() {
         Boundaries all = Boundaries.NONE;
         for (int number = 1; number <= 12; number++) {
-            all = all.with(number, number, 50_000);
+            all = all.with(new Boundary(number, number, true), 50_000);
         }
-        assertThat(all.ends()).hasSize(10).startsWith(new Boundary(3, 3)).endsWith(new Boundary(12, 12));
+        assertThat(all.ends()).hasSize(10).startsWith(new Boundary(3, 3, true)).endsWith(new Boundary(12, 12, true));
+    }
+
+    @Test
+    void lateProducersDoNotDisplaceTheBoundaryOfAGrowth() {
+        Boundaries all = Boundaries.NONE.with(new Boundary(1, 5, false), 2).with(new Boundary(2, 5, true), 3);
+        for (int number = 3; number <= 2_000; number++) {
+            all = all.with(new Boundary(number, 5 + number, false), 3);
+        }
+        assertThat(all.ends())
+                .hasSize(1_000)
+                .startsWith(new Boundary(1, 5, true), new Boundary(1_002, 1_007, false))
+                .endsWith(new Boundary(2_000, 2_005, false));
     }
 
     @Test
@@ -129,7 +141,7 @@ class BoundariesTest {
         assertThat(boundaries()).containsOnly(Boundaries.NONE);
 
         var copy = new LogState(1, new byte[] {'c'}, 0);
-        copy.setBoundaries(Boundaries.NONE.with(1, 1, 2));
+        copy.setBoundaries(Boundaries.NONE.with(new Boundary(1, 1, true), 2));
         copy.limitTo(StateVersion.BOUNDARIES - 1);
         assertThat(copy.boundaries()).isEqualTo(Boundaries.NONE);
     }
