@@ -120,15 +120,7 @@ public final class PageReader {
             return Optional.of(readArchived(logId, archived, removed, query));
         }
         try {
-            BatchReader reader = new BatchReader(commands, logId);
-            RecordPage page = page(
-                    span.batches(),
-                    number -> {
-                        AppendItem item = reader.read(span.batches().get(number));
-                        return new Content(item.bytes(), item.crc32c());
-                    },
-                    removed,
-                    query);
+            RecordPage page = readLocal(span, query);
             if (page.nextOffset() > query.fromOffset || isLocal(logId, query.fromOffset)) {
                 return Optional.of(page);
             }
@@ -145,6 +137,32 @@ public final class PageReader {
         }
         // Records were archived or removed meanwhile, so retry. Each happens only once per record.
         return read(logId, query);
+    }
+
+    private RecordPage readLocal(Batches.Span span, Query query) throws UnreadableException {
+        BatchReader reader = new BatchReader(commands, span.log().id());
+        return page(
+                span.batches(),
+                number -> {
+                    AppendItem item = reader.read(span.batches().get(number));
+                    return new Content(item.bytes(), item.crc32c());
+                },
+                span.compaction().removed(),
+                query);
+    }
+
+    /** Returns one record of a deleted log that can still be brought back. Empty if the record is removed, archived or unreadable. */
+    public Optional<Run> readDeleted(long logId, long offset) {
+        try {
+            Batches.Span span = state().batches().keptSpan(logId, offset, 1).orElse(null);
+            return span == null || offset < span.log().startOffset()
+                    ? Optional.empty()
+                    : readLocal(span, new Query(offset, offset + 1, 1, 0, _ -> true)).runs().stream()
+                            .filter(run -> run.baseOffset() == offset)
+                            .findFirst();
+        } catch (UnreadableException | UncheckedIOException e) {
+            return Optional.empty();
+        }
     }
 
     /** Returns false if the offset is archived or trimmed, or the log is gone. */

@@ -37,6 +37,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Conditions on the versions and offsets of keys, and histories whose records are trimmed, through all interfaces. */
@@ -369,6 +370,50 @@ class KeyVersionsTest {
         assertThatThrownBy(() -> walnut.append(name, AppendCondition.keyAt(KEY, 0), put("k", "stale")))
                 .isInstanceOf(WalnutException.Refused.class)
                 .hasMessageContaining("give the key's version");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, 0, false", "0, 0, true", "1, 1, false", "3, 0, false", "0, 3, false", "3, 2, false"})
+    void anOffsetIsRefusedIfADeletedNamesakeHadAnotherValueThere(int before, int after, boolean trimmed) {
+        String name = "namesake-" + before + "-" + after + "-" + trimmed;
+        create(name, before);
+        walnut.partitioned(name).append(put("k", "seen"));
+        if (trimmed) {
+            walnut.trim(name, 1);
+        }
+        walnut.delete(name);
+        create(name, after);
+        PartitionedLog again = walnut.partitioned(name);
+        again.append(put("k", "must not be lost"));
+
+        assertThatThrownBy(() -> again.append(AppendCondition.keyAt(KEY, 0), put("k", "stale")))
+                .isInstanceOf(WalnutException.Refused.class)
+                .hasMessageContainingAll("give the key's version", "walnut log purge " + name);
+        assertThat(holds(name, version(name, "k"))).isTrue();
+
+        ports.cli("", "log purge " + name);
+        again.append(AppendCondition.keyAt(KEY, 0), put("k", "next"));
+    }
+
+    @Test
+    void anOffsetIsEnoughIfADeletedNamesakeHadTheSameValueOrAnotherKeyThere() {
+        create("rerun", 0);
+        walnut.append("rerun", put("k", "1"), put("other", "2"));
+        walnut.delete("rerun");
+        create("rerun", 0);
+        walnut.append("rerun", put("k", "1"));
+        for (int offset = 0; offset < 3; offset++) {
+            assertThat(walnut.append("rerun", AppendCondition.keyAt(KEY, offset), put("k", "x")).firstOffset())
+                    .isEqualTo(offset + 1);
+        }
+    }
+
+    private void create(String name, int partitions) {
+        if (partitions == 0) {
+            walnut.createLog(name, COMPACTED);
+        } else {
+            walnut.partitioned(name).create(partitions, COMPACTED);
+        }
     }
 
     @Test

@@ -89,7 +89,7 @@ public final class KeyLookups {
         ByteBuffer key = keys.conditionKey();
         List<KeyVersion> seen = parse(keys.versions());
         boolean hasVersion = seen.stream().anyMatch(version -> version.key().equals(key));
-        Found found = key == null || hasVersion ? null : find(call, log, topic, key, keys);
+        Found found = key == null || hasVersion ? null : find(call, log, topic, key, batch);
         String id = keys.idempotencyKey();
         int own = batch.count() - batch.copies();
         NewBatch.RoutedKey routed = part == null ? null : part.key();
@@ -245,9 +245,10 @@ public final class KeyLookups {
         }
     }
 
-    private Found find(CallContext call, LogInfo log, @Nullable KnownTopic topic, ByteBuffer key, NewBatch.Keys keys)
+    private Found find(CallContext call, LogInfo log, @Nullable KnownTopic topic, ByteBuffer key, NewBatch batch)
             throws ServiceException {
         LogLookup.requireKeyIndex(replica, log);
+        NewBatch.Keys keys = batch.keys();
         long expected = keys.keyOffset();
         if (expected != KeyChecks.ABSENT) {
             ArgumentChecks.checkOffset(expected);
@@ -282,6 +283,10 @@ public final class KeyLookups {
                 && (keys.keyLog() == null
                         ? topic != null && topics.isAmbiguous(topic, writes, key)
                         : !keys.keyLog().equals(newest.log().name()));
+        if (newest != null && found == expected && !elsewhere && batch.logId() == Command.ANY_LOG) {
+            String seenIn = keys.keyLog() == null && topic != null ? topic.name() : newest.log().name();
+            new DeletedNamesakes(replica).requireUnambiguous(seenIn, newest.write().record(), deadlineNanos);
+        }
         return new Found(
                 new KeyChecks.Condition(
                         KeyChecks.fingerprint(key),

@@ -116,6 +116,11 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
         }
     }
 
+    @Override
+    public Optional<RecordPage.Run> readDeleted(long logId, long offset) {
+        return pages.readDeleted(logId, offset);
+    }
+
     /** A concurrent trim or deletion may have removed the batch. Any other reason is a failure of this node. */
     private ServiceException unreadable(LogInfo log, long offset, PageReader.UnreadableException failure) {
         if (current(log).filter(now -> now.startOffset() <= offset).isEmpty()) {

@@ -68,6 +68,9 @@ public interface LogReplica {
      */
     RecordPage read(LogInfo log, PageReader.Query query, Consumer<Runnable> release) throws ServiceException;
 
+    /** See {@link PageReader#readDeleted}. */
+    Optional<RecordPage.Run> readDeleted(long logId, long offset);
+
     /** The newest record of a key. It is not {@code live} if it deletes the key, or has outlived its time to live. */
     record KeyWrite(RecordPage.Run record, boolean live, WriteOrder order) {}
 

@@ -5,6 +5,7 @@ import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.index.LogBatches;
 import io.walnut.wal.logs.index.RecordTimeSearch;
 import io.walnut.wal.logs.index.SearchKey;
 import io.walnut.wal.logs.state.LogState;
@@ -66,18 +67,22 @@ public final class Batches {
 
     /** Returns the same batches as {@link #locate}, with what a reader needs to explain missing offsets. */
     public Optional<Span> span(long logId, long offset, int limit) {
-        return state.read(logId, log -> {
-            Rewinds current = state.rewinds();
-            return new Span(current.visible(log.info()), current.visible(log.from(offset, limit)), log.compaction());
-        });
+        return state.read(logId, log -> span(log, offset, limit));
     }
 
     /** Returns the span of a log without any batches. Also finds a deleted log that can still be brought back. */
     public Optional<Span> keptSpan(long logId) {
-        return state.read(
-                logId,
-                state.byId::recoverable,
-                log -> new Span(state.rewinds().visible(log.info()), List.of(), log.compaction()));
+        return keptSpan(logId, 0, 0);
+    }
+
+    /** Like {@link #span}, but also finds a deleted log that can still be brought back. */
+    public Optional<Span> keptSpan(long logId, long offset, int limit) {
+        return state.read(logId, state.byId::recoverable, log -> span(log, offset, limit));
+    }
+
+    private Span span(LogBatches log, long offset, int limit) {
+        Rewinds current = state.rewinds();
+        return new Span(current.visible(log.info()), current.visible(log.from(offset, limit)), log.compaction());
     }
 
     /**

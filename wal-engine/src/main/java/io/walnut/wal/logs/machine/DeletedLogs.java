@@ -169,6 +169,11 @@ public final class DeletedLogs {
         return Optional.ofNullable(deletionOf(id)).map(recoverable::get).orElse(List.of());
     }
 
+    /** Like {@link #logsOf}, for any thread. */
+    public List<LogInfo> describeLogs(long id) {
+        return logsOf(id).stream().map(LogState::info).toList();
+    }
+
     private @Nullable Deletion deletionOf(long id) {
         LogState log = state.byId.stored(id);
         Deletion deletion = log == null ? null : log.deletion();
@@ -209,6 +214,14 @@ public final class DeletedLogs {
     /** Lazily returns the deletions that can be undone, and that have taken this name from a log, a topic or a partition. */
     public Stream<RecoverableLog> recoverableAs(String name) {
         return idsOfDeletions(name).flatMap(id -> find(id).stream());
+    }
+
+    /** Lazily returns the deletions of single logs {@code name/NUMBER} that can be undone. */
+    public Stream<RecoverableLog> recoverablePartitionsOf(String name) {
+        return byName.subSet(new Named(name + "/0", 0), new Named(name + "/:", 0)).stream() // ':' follows the digits
+                .filter(each -> LogName.partitionNumber(each.name) >= 0 && LogName.parent(each.name).equals(name))
+                .flatMap(each -> find(each.id).stream())
+                .filter(deleted -> deleted.partitions() == 0);
     }
 
     private Stream<Long> idsOfDeletions(String name) {

@@ -1,0 +1,59 @@
+package io.walnut.node.service.append;
+
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.state.LogReplica;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.RecoverableLog;
+import io.walnut.wal.logs.machine.DeletedLogs;
+import io.walnut.wal.record.BatchView;
+import io.walnut.wal.record.MalformedRecordException;
+import java.util.Objects;
+import java.util.stream.Stream;
+
+/**
+ * Checks a condition that names the offset of a key, but not the id of its log. The caller may have seen that offset in a deleted log of the
+ * same name. See ADR 55. Thread-safe.
+ */
+record DeletedNamesakes(LogReplica replica) {
+    /**
+     * Throws if a deleted log that is still kept may have had another value of a key at the offset of its newest record.
+     *
+     * @param name the log, partition or topic in which the caller says that it has seen the offset
+     */
+    void requireUnambiguous(String name, RecordPage.Run newest, long deadlineNanos) throws ServiceException {
+        long offset = newest.baseOffset();
+        DeletedLogs all = replica.deletedLogs();
+        for (RecoverableLog deleted : Stream.concat(all.recoverableAs(name), all.recoverablePartitionsOf(name)).toList()) {
+            boolean isOnePartition = !deleted.name().equals(name) && deleted.partitions() > 0;
+            for (LogInfo log : all.describeLogs(deleted.id())) {
+                if (replica.environment().nanoTime() - deadlineNanos > 0) {
+                    throw ServiceException.unavailable("the search of the deleted logs with the name '" + name
+                            + "' takes too long; give the key's version instead of its offset, or purge them");
+                }
+                if (offset < log.endOffset() && (!isOnePartition || log.name().equals(name)) && mayDiffer(log, newest)) {
+                    throw ServiceException.refused("the key is at offset " + offset + " of '" + name
+                            + "', and may have had another value at that offset in the deleted log '" + log.name() + "' (id "
+                            + deleted.id() + "); give the key's version instead of its offset, or run 'walnut log purge "
+                            + deleted.name() + "' once no client remembers the deleted log");
+                }
+            }
+        }
+    }
+
+    private boolean mayDiffer(LogInfo deleted, RecordPage.Run newest) {
+        RecordPage.Run old = replica.readDeleted(deleted.id(), newest.baseOffset()).orElse(null);
+        if (old == null) {
+            return true;
+        }
+        try {
+            BatchView then = new BatchView().over(old.bytes().duplicate());
+            BatchView now = new BatchView().over(newest.bytes().duplicate());
+            return !then.next()
+                    || !now.next()
+                    || (!then.deletes() && Objects.equals(then.key(), now.key()) && !then.value().equals(now.value()));
+        } catch (MalformedRecordException e) {
+            return true;
+        }
+    }
+}
