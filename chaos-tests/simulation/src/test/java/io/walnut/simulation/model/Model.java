@@ -224,6 +224,7 @@ public final class Model {
             judge(command, result);
             Command accepted = result instanceof Result.Rejected ? null : command;
             logs().forEach(log -> compare(log, accepted));
+            removals.requireNoValueOutlastsItsDelete();
             queues.compare();
             topics.compare();
             deletions.compare();

@@ -13,6 +13,7 @@ import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 
 /** The deletions that can be undone. See docs/operate/recovery.md. */
 public final class ModelDeletions {
@@ -41,6 +42,36 @@ public final class ModelDeletions {
     /** Returns the deletions that can be undone, by id. */
     public List<Deleted> all() {
         return List.copyOf(byId.values());
+    }
+
+    /**
+     * keys.md: an offset is refused if a deleted log "of the same name has another value of the key at that offset, or has removed or archived
+     * the record there". Bug: any-namesake-refuses-an-offset.
+     */
+    public boolean makeAmbiguous(String name, String key, long offset, long sinceIndex) {
+        return offset >= 0
+                && model.allLogs().stream()
+                        .filter(log -> offset < log.end)
+                        .filter(log -> LongStream.rangeClosed(sinceIndex, model.index())
+                                .anyMatch(index -> isKeptAs(log, name, index)))
+                        .map(log -> log.records.get(offset))
+                        .anyMatch(record -> record == null
+                                || !record.isLive()
+                                || record.isArchived()
+                                || record.lost
+                                || (key.equals(record.payload.key()) && record.payload.value() != null));
+    }
+
+    /** Returns whether a log has been deleted and kept for as long as another one has had its name. */
+    public boolean isKeptBeside(ModelLog deleted, ModelLog successor) {
+        return LongStream.rangeClosed(successor.namedIndex, model.index())
+                .allMatch(index -> isKeptAs(deleted, successor.name, index));
+    }
+
+    private static boolean isKeptAs(ModelLog log, String name, long index) {
+        return log.isRecoverableAt(index)
+                && (log.nameAt(index).equals(name)
+                        || log.nameAt(index).replaceFirst("/\\d+$", "").equals(name));
     }
 
     /** Returns the logs that an undelete would bring back together with this one. */

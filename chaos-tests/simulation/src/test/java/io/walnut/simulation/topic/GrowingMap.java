@@ -522,7 +522,11 @@ public final class GrowingMap implements Activity {
         boolean sameOffset = expected != null && wasPresent && last.offset == expected.offset();
         if (reply.code() == Code.REFUSED) {
             check(
-                    (sameOffset && !namesLog && mayBeAmbiguous(last)) || map.mayRefuse(),
+                    (sameOffset && !namesLog && mayBeAmbiguous(last))
+                            || (sameOffset
+                                    && model.deletions.makeAmbiguous(
+                                            namesLog ? last.log.name : topic.name(), key, last.offset, index))
+                            || map.mayRefuse(),
                     "each error has a reason",
                     reply::toString);
             return;
@@ -573,6 +577,9 @@ public final class GrowingMap implements Activity {
                 .filter(each -> each.payload.equals(seen.record()))
                 .findAny()
                 .orElseThrow();
+        if (model.deletions.isKeptBeside(record.log, newest.log)) {
+            return false;
+        }
         if (namesLog) {
             return newest.log.name.equals(seen.log()) && !record.log.equals(newest.log);
         }

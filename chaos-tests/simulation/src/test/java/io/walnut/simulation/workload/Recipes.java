@@ -137,6 +137,14 @@ public final class Recipes implements Activity {
         boolean byVersion = !answer.version().isEmpty() && random.nextInt(4) > 0;
         if (byVersion) {
             expectUnchanged(next, name, askedIndex, model.index());
+        } else if (seen != KeyChecks.ABSENT && askedIndex == model.index()) {
+            model.find(name)
+                    .ifPresent(read -> model.promises.whenAppended(
+                            next,
+                            record -> check(
+                                    !model.deletions.isKeptBeside(read, record.log),
+                                    "compare-and-set loses no update",
+                                    () -> record + " has an offset from a deleted log")));
         }
         if (thinks) {
             think(counter, random);

@@ -262,6 +262,10 @@ public final class SimulatedClient implements CallContext.Source {
             reasons.must(Code.INVALID_ARGUMENT, batch.log(), log -> !log.findsKeys())
                     .may(Code.OVERLOADED, batch.log(), log -> log.stableOffset() < log.end)
                     .may(
+                            Code.REFUSED,
+                            () -> scene.model.deletions.makeAmbiguous(
+                                    batch.log(), key, batch.keys().keyOffset(), scene.model.index()))
+                    .may(
                             Code.KEY_MISMATCH,
                             batch.log(),
                             log -> mayDiffer(log, key, batch.keys().keyOffset()));
