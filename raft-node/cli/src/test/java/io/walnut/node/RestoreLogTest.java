@@ -449,6 +449,42 @@ class RestoreLogTest {
                 .containsExactly("young", "old", "old", "young", "purged");
     }
 
+    @Test
+    void anEmptyNamesakeIsRestoredWithAWarningThatNamesTheEarlierLog() throws Exception {
+        long full = createWith("recreated", "old");
+        backUp();
+        walnut.delete("recreated");
+        walnut.purge(deleted("recreated", full));
+        long empty = walnut.createLog("recreated").id();
+        backUp();
+        walnut.createLog("after-recreated");
+        backUp(); // neither has the earlier log, nor the entry that has deleted it
+
+        assertThat(warningsOfRestore("recreated", "recreated-copy"))
+                .contains("with the id " + empty, "--id chooses one: " + full + " (", "has no records", "--deleted");
+        restore(0, "recreated", "recreated-copy", "--id=" + full);
+        assertThat(LogContractTest.values(walnut.read("recreated-copy", 0))).containsExactly("old");
+
+        walnut.append("recreated", record("new"));
+        backUp();
+        assertThat(warningsOfRestore("recreated", "recreated-filled"))
+                .contains("--id chooses one: " + full + " (")
+                .doesNotContain("has no records");
+    }
+
+    @Test
+    void aRestoreMentionsANamesakeThatExistedOnlyBetweenTwoEarlierBackups() throws Exception {
+        backUp();
+        long brief = createWith("passing", "old");
+        walnut.delete("passing");
+        walnut.purge(deleted("passing", brief));
+        backUp();
+        createWith("passing", "new");
+        backUp();
+
+        assertThat(warningsOfRestore("passing", "passing-copy")).contains("was deleted before", "--deleted");
+    }
+
     /** Returns the partitions and offsets of the records of a key, oldest first. */
     static List<String> history(Walnut client, String topic, String key) {
         return client.history(topic, key.getBytes(UTF_8)).all().stream()

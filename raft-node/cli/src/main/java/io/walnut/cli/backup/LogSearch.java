@@ -7,11 +7,13 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +34,9 @@ final class LogSearch implements AutoCloseable {
 
     /** Describes each log that the search has seen under the name, by its id. */
     private final NavigableMap<Long, String> seen = new TreeMap<>();
+
+    /** The indexes of the states whose logs are in {@link #seen}. */
+    private final Set<Long> viewed = new HashSet<>();
 
     /** The index of the newest backup that keeps a deleted log, by its id. */
     private final Map<Long, Long> keptAt = new HashMap<>();
@@ -54,10 +59,19 @@ final class LogSearch implements AutoCloseable {
      * A finished state in which the chosen log has the name.
      *
      * @param isDeleted false if the log has the name at the chosen point, or in the newest backup
+     * @param isEmpty whether the log, or every partition, has no records
      * @param others describes the other logs of that name that the search has seen, or is empty
+     * @param caveat says why {@code others} may be incomplete, or is empty
      * @param certainUpTo a later log of that name may have existed if the backups lack entries after this index
      */
-    record Found(BackupState state, long id, boolean isDeleted, String others, long certainUpTo)
+    record Found(
+            BackupState state,
+            long id,
+            boolean isDeleted,
+            boolean isEmpty,
+            String others,
+            String caveat,
+            long certainUpTo)
             implements AutoCloseable {
         @Override
         public void close() throws IOException {
@@ -257,6 +271,7 @@ final class LogSearch implements AutoCloseable {
         var deleted = state.state().deletedLogs();
         var view =
                 new View(state.index(), state.idOf(name), deleted.keptAs(name), deleted.unrecoverablePartitions(name));
+        viewed.add(view.index);
         view.named.ifPresent(id -> seen.putIfAbsent(id, "has the name at index " + view.index));
         for (Kept log : view.kept) {
             seen.putIfAbsent(
@@ -293,11 +308,9 @@ final class LogSearch implements AutoCloseable {
 
     /** Passes the state at an index on to the caller. It must have the log under the name, deleted or not. */
     private Found take(long id, long index, long certainUpTo) throws IOException, InterruptedException {
-        BackupState state = load(index);
-        if (!state.idOf(name).equals(Optional.of(id))) {
-            state.abortTransactions();
-            state.state().deletedLogs().reveal(name, id);
-        }
+        boolean isEmpty = reveal(id, index).logsOf(name).stream().allMatch(log -> log.startOffset() == log.endOffset());
+        String caveat = wanted.id.isPresent() ? "" : findOthers(id, index, isEmpty);
+        BackupState state = reveal(id, index);
         state.finish();
         loaded = null;
         seen.remove(id);
@@ -305,8 +318,55 @@ final class LogSearch implements AutoCloseable {
                 state,
                 id,
                 !present.equals(Optional.of(id)),
+                isEmpty,
                 describeSeen(),
+                caveat,
                 wanted.id.isPresent() ? Long.MAX_VALUE : certainUpTo);
+    }
+
+    private BackupState reveal(long id, long index) throws IOException, InterruptedException {
+        BackupState state = load(index);
+        if (!state.idOf(name).equals(Optional.of(id))) {
+            state.abortTransactions();
+            state.state().deletedLogs().reveal(name, id);
+        }
+        return state;
+    }
+
+    /**
+     * Looks for other logs of the name in the backups on both sides of each deletion. Replays nothing, because that can take as long as a
+     * restore. Each backup costs a download of its index, so one that lacks a list of its deletions is read only if the chosen log is empty.
+     *
+     * @return why there may be more logs than this has found, or an empty string
+     */
+    private String findOthers(long id, long index, boolean isEmpty) throws IOException, InterruptedException {
+        String caveat = "";
+        boolean deletedBefore = false;
+        for (int position = ids.size() - 1; position >= 0 && seen.size() <= MAX_LISTED; position--) {
+            try {
+                Backup.Replay replay = archive.read(ids.get(position)).replay();
+                boolean listed = replay != null && replay.deleted() != null && replay.mayDelete(name);
+                boolean complete =
+                        replay != null && replay.toIndex() == ids.get(position).index();
+                deletedBefore |= listed && ids.get(position).index() <= index;
+                if (listed || (isEmpty && (!complete || mayDelete(position)))) {
+                    for (BackupId backup :
+                            ids.subList(Math.max(0, position - 1), position + 1).reversed()) {
+                        if (!viewed.contains(backup.index())) {
+                            var _ = view(load(backup.index()));
+                        }
+                    }
+                }
+            } catch (IOException e) {
+                close(); // a backup that the restore does not need must not stop it
+                caveat = "a backup that may have another log of that name cannot be read: " + e.getMessage();
+            }
+        }
+        if (caveat.isEmpty() && deletedBefore && present.equals(Optional.of(id)) && seen.size() == 1) {
+            return "'" + name + "' was deleted before this point; unless it was undeleted, that was an earlier log,"
+                    + " which --deleted finds if you give no point";
+        }
+        return caveat;
     }
 
     private String describeWanted() {

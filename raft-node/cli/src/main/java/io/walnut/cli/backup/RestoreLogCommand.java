@@ -140,18 +140,18 @@ final class RestoreLogCommand implements Callable<Integer> {
         long index = found.state().index();
         err.println(Printable.of(
                 "walnut: restoring '" + log + "' with the id " + found.id() + " as it was at index " + index));
-        Backup.Replay replay = found.state().backup().replay();
         if (!found.others().isEmpty()) {
             err.println(Printable.of("walnut: other logs have had that name, and --id chooses one: " + found.others()));
-        } else if (!deleted
+        }
+        if (!found.caveat().isEmpty()) {
+            err.println(Printable.of("walnut: " + found.caveat()));
+        }
+        if (found.isEmpty()
                 && id == null
-                && !found.isDeleted()
-                && replay != null
-                && replay.toIndex() == index
-                && replay.deleted() != null
-                && replay.mayDelete(log)) {
-            err.println(Printable.of("walnut: '" + log + "' was deleted before this point; unless it was undeleted,"
-                    + " that was an earlier log, and --deleted chooses that one"));
+                && (!found.isDeleted() || !found.others().isEmpty())) {
+            err.println(Printable.of("walnut: warning: this '" + log
+                    + "' has no records. If a client has created it after a deletion," + " run the command again with "
+                    + (found.isDeleted() ? "" : "--deleted or ") + "--id to get the earlier log"));
         }
         restore.gapAfter(found.certainUpTo())
                 .ifPresent(gap -> err.println(Printable.of("walnut: warning: the backups may lack the entries " + gap
