@@ -120,7 +120,7 @@ final class DeletedLogCommands {
             } catch (WalnutException.LogExists e) {
                 terminal.err()
                         .println(Printable.of("walnut: " + e.getMessage()
-                                + "; choose another name with --as, or first remove the log that has it"));
+                                + "; choose another name with --as, or first remove the log or topic that has it"));
                 throw new QuietExitException(ExitCode.of(e), e);
             }
             List<DeletedLog> others =

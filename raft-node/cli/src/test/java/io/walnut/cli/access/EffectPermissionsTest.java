@@ -517,6 +517,15 @@ class EffectPermissionsTest {
     }
 
     @Test
+    void aForbiddenUndeleteNamesTheTopic() {
+        user.java.partitioned("free-topic").create(2, LogSettings.KEEP_ALL);
+        DeletedLog topic = delete("free-topic");
+        assertThatThrownBy(() -> user.java.undelete(topic, "foreign"))
+                .isInstanceOf(WalnutException.PermissionDenied.class)
+                .hasMessageContaining("cannot undelete the topic 'free-topic'");
+    }
+
+    @Test
     void anUndeleteReplacesNoEmptyLog() {
         Stream.of("free-empty", "free-full").forEach(user.java::createLog);
         DeletedLog full = delete("free-full");

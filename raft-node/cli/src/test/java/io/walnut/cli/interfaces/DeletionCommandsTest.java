@@ -77,6 +77,20 @@ class DeletionCommandsTest {
     }
 
     @Test
+    void aRefusedUndeleteNamesTheTopic() throws Exception {
+        ports.cli("log create acc --partitions 2");
+        ports.cli("log rm acc");
+        ports.cli("log create acc --partitions 2");
+        assertThat(ports.run("", "log undelete acc").err())
+                .contains("topic 'acc' already exists")
+                .doesNotContain("acc/0");
+
+        ports.java.createLog("numbered/1");
+        assertThat(ports.run("", "log undelete acc --as numbered").err())
+                .contains("the name 'numbered', because log 'numbered/1' already exists");
+    }
+
+    @Test
     void deletionsAreEventsOfTheTimeline() throws Exception {
         await(
                 "the timeline has begun",

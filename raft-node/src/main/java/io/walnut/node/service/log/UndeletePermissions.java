@@ -22,6 +22,18 @@ record UndeletePermissions(LogReplica replica, TopicNames names, ShareQueues sha
     /** @param removed the settings that the undelete removes */
     void check(CallContext call, RecoverableLog log, DeletedContents contents, LogSeries target, Set<Setting> removed)
             throws ServiceException {
+        try {
+            checkEachLog(call, log, contents, target, removed);
+        } catch (ServiceException e) {
+            throw log.partitions() > 0 && e.code() == ServiceException.Code.PERMISSION_DENIED
+                    ? ServiceException.of(e.code(), "cannot undelete the topic '" + log.name() + "': " + e.getMessage())
+                    : e;
+        }
+    }
+
+    private void checkEachLog(
+            CallContext call, RecoverableLog log, DeletedContents contents, LogSeries target, Set<Setting> removed)
+            throws ServiceException {
         CallContext before = call.assumingPartitions(contents.werePartitions());
         var source = new LogSeries(log.name(), Command.ANY_LOG, log.partitions());
         LogCatalog.authorize(before, ServiceOperation.UNDELETE, source, 0);

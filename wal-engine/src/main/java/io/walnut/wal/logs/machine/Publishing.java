@@ -42,12 +42,27 @@ record Publishing(LogStateMachine state) {
         Optional<Result> taken = inTheWay.stream()
                 .filter(log -> !replaces || log.endOffset() > 0 || log.info().sealed())
                 .findFirst()
-                .map(LogStateMachine::exists);
+                .map(log -> exists(name, log));
         if (partitions > 0) {
             return taken;
         }
         return (inTheWay.isEmpty() ? state.topicCommands.refuseCreation(name, Map.of()) : taken)
                 .or(() -> state.topicCommands.refuseJoin(name, first));
+    }
+
+    /** Names what the user has asked for, even if the log in the way is one of its partitions. */
+    private Result exists(String name, LogState log) {
+        if (log.name().equals(name)) {
+            return LogStateMachine.exists(log);
+        }
+        LogState first = state.topics().firstOf(log);
+        return LogStateMachine.rejected(
+                Reason.LOG_EXISTS,
+                first != null && first.topic().declared()
+                        ? "topic '" + name + "' already exists"
+                        : "a topic cannot get the name '" + name + "', because log '" + log.name() + "' already exists",
+                log,
+                0);
     }
 
     /** Returns the existing logs whose names conflict with the series. For a topic, this includes the numbered logs that would join it. */
