@@ -9,6 +9,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +26,7 @@ final class GroupProgress {
     private final String group;
     private final Set<String> names;
     private final Duration patience;
+    private final IntConsumer onResize;
     private final ReentrantLock lock = new ReentrantLock();
 
     /** By topic. The partitions share it, so that the number of calls does not grow with theirs. Guarded by the lock. */
@@ -33,12 +35,14 @@ final class GroupProgress {
     /**
      * @param names the logs and topics that the group reads. It waits for no others
      * @param patience after this time, a wait behind a cursor that does not move is reported
+     * @param onResize gets the number of partitions of a topic that the group reads whole, when it is first seen and whenever it changes
      */
-    GroupProgress(ClusterAccess cluster, String group, Set<String> names, Duration patience) {
+    GroupProgress(ClusterAccess cluster, String group, Set<String> names, Duration patience, IntConsumer onResize) {
         this.cluster = cluster;
         this.group = group;
         this.names = names;
         this.patience = patience;
+        this.onResize = onResize;
     }
 
     /**
@@ -76,8 +80,12 @@ final class GroupProgress {
         try {
             Fetched known = latest.get(topicOf(log));
             if (known == null || known.beganNanos - nanos <= 0) {
+                int sizeBefore = known == null ? 0 : known.boundaries.size();
                 known = new Fetched(System.nanoTime(), TopicBoundaries.fetch(cluster, log, group, null));
                 latest.put(topicOf(log), known);
+                if (known.boundaries.size() != sizeBefore && readsWholeTopicOf(log)) {
+                    onResize.accept(known.boundaries.size());
+                }
             }
             return known.boundaries;
         } finally {

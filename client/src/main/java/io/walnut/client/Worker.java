@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
@@ -36,8 +37,9 @@ import org.slf4j.LoggerFactory;
  * <p>If a topic has grown, a partition waits until the group has processed the records from before the growth in its other partitions, so
  * that the records of a key stay in order.
  *
- * <p>Workers extend their leases and rebalance in rounds, three times per lease. A call of the handler gets fewer records than the
- * maximum if they reach 1 MiB. If their results are too large for one append, the handler is called again with each half of them.
+ * <p>Workers extend their leases and rebalance in rounds, three times per lease, and as soon as they get a record from after a growth.
+ * A call of the handler gets fewer records than the maximum if they reach 1 MiB. If their results are too large for one append, the
+ * handler is called again with each half of them.
  */
 public final class Worker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
@@ -212,6 +214,12 @@ public final class Worker implements AutoCloseable {
     private final Map<String, LeasedLog> leased = new ConcurrentHashMap<>();
     private final CountDownLatch closing = new CountDownLatch(1);
 
+    /** A permit ends the pause between two rounds. */
+    private final Semaphore wakeUps = new Semaphore(0);
+
+    /** The number of logs that the latest round has found. */
+    private volatile int knownLogs;
+
     /** Not virtual, so that busy handlers cannot keep it from extending their leases. */
     private final Thread thread = ClientThreads.daemons("walnut-worker").newThread(this::run);
 
@@ -224,7 +232,7 @@ public final class Worker implements AutoCloseable {
         this.options =
                 new BatchProcessor.Options(handler, settings.listener, settings.maxRecords, settings.deadLetters);
         this.roster = new WorkerRoster(walnut, group, lease);
-        this.progress = new GroupProgress(walnut.cluster, group, settings.names, lease);
+        this.progress = new GroupProgress(walnut.cluster, group, settings.names, lease, this::topicResized);
     }
 
     /** Returns the name under which this worker owns leases: the id of its process and a random part. */
@@ -253,7 +261,7 @@ public final class Worker implements AutoCloseable {
                 } catch (RuntimeException | Error e) {
                     report(roster.log(), e);
                 }
-            } while (!closing.await(round.remainingNanos(), TimeUnit.NANOSECONDS) && !isClientClosed());
+            } while (awaitNextRound(round));
             leased.values().forEach(LeasedLog::stop);
             Deadline end = Deadline.in(lease, ClientClock.SYSTEM);
             for (LeasedLog log : leased.values()) {
@@ -266,12 +274,28 @@ public final class Worker implements AutoCloseable {
         }
     }
 
+    /** Returns false if the worker should stop instead. */
+    private boolean awaitNextRound(Deadline round) throws InterruptedException {
+        if (wakeUps.tryAcquire(round.remainingNanos(), TimeUnit.NANOSECONDS)) {
+            wakeUps.drainPermits();
+        }
+        return closing.getCount() > 0 && !isClientClosed();
+    }
+
+    /** Starts a round at once for new partitions, because the others wait for them at the next boundary. */
+    private void topicResized(int partitions) {
+        if (partitions > knownLogs) {
+            wakeUps.release();
+        }
+    }
+
     /** Extends the leases, and gives up or takes logs until this worker has its share. */
     private void balance(Deadline round) {
         leased.values().removeIf(LeasedLog::hasEnded);
         CompletableFuture.allOf(working().stream().map(log -> log.extend(lease)).toArray(CompletableFuture<?>[]::new))
                 .join();
         Collection<String> all = logs.get();
+        knownLogs = all.size();
         int share = roster.renewAndShare(all.size());
         List<LeasedLog> working = working();
         working.stream().skip(share).forEach(LeasedLog::stop);
@@ -326,6 +350,7 @@ public final class Worker implements AutoCloseable {
     @Override
     public void close() {
         closing.countDown();
+        wakeUps.release();
         leased.values().forEach(LeasedLog::stop);
         try {
             thread.join(lease.toMillis());

@@ -10,6 +10,8 @@ import io.walnut.client.CursorInfo;
 import io.walnut.client.CursorLease;
 import io.walnut.client.CursorMove;
 import io.walnut.client.LogAppend;
+import io.walnut.client.LogSettings;
+import io.walnut.client.PartitionedLog;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.client.Worker;
@@ -153,6 +155,27 @@ class WorkerTest extends WithNode {
         assertThat(values("rough-out")).containsExactly("a", "b", "c");
         assertThat(sizes).containsExactly(2, 1, 1);
         assertThat(failures).contains(IOException.class, WalnutException.OffsetTrimmed.class);
+    }
+
+    @Test
+    void aWorkerTakesANewPartitionThatItWaitsForBeforeItsNextRound() throws Exception {
+        PartitionedLog topic = walnut.partitioned("growing");
+        topic.create(1, LogSettings.KEEP_ALL);
+        List<String> processed = new CopyOnWriteArrayList<>();
+        try (Worker worker = walnut.worker("grower", "growing")
+                .lease(Duration.ofHours(1))
+                .start((log, records) -> {
+                    processed.add(log);
+                    return List.of();
+                })) {
+            await("the lease", () -> !worker.logs().isEmpty());
+            topic.grow(2);
+            walnut.append("growing/1", record("first"));
+            topic.grow(3);
+            walnut.append("growing/0", record("second"));
+            await("both records", () -> processed.size() == 2);
+        }
+        assertThat(processed).containsExactly("growing/1", "growing/0");
     }
 
     @Test
