@@ -300,4 +300,25 @@ class DeadLettersTest {
                 .isInstanceOf(WalnutException.CursorMoved.class);
         assertThat(values("copies")).containsExactly("a");
     }
+
+    @Test
+    void theReplayOfARecordInAGapDoesNotBlameATrim() throws Exception {
+        walnut.createLog("gap");
+        walnut.createLog("gap-copies");
+        try (KafkaProducer<String, String> producer = new KafkaProducer<>(
+                Map.of("bootstrap.servers", ports.members.addresses("kafka"), "transactional.id", "gap"),
+                new StringSerializer(),
+                new StringSerializer())) {
+            producer.initTransactions();
+            producer.beginTransaction();
+            producer.send(new ProducerRecord<>("gap", "aborted")).get();
+            producer.abortTransaction();
+        }
+        await(() -> walnut.details("gap").stableOffset() > 0);
+
+        assertThatThrownBy(() -> walnut.groups().replay("gap", 0, "gap-copies", CursorMove.of("gap", "c", 0, 1)))
+                .isInstanceOf(WalnutException.OffsetTrimmed.class)
+                .hasMessageContainingAll("has no record at offset 0", "compaction has removed it")
+                .hasMessageNotContaining("read from");
+    }
 }

@@ -382,6 +382,16 @@ public abstract sealed class ServiceException extends Exception {
                 endOffset);
     }
 
+    /** For an offset between the start and the end of a log. It has the code of a trim, by which clients know that a record is gone. */
+    public static ServiceException noRecord(LogInfo log, long offset) {
+        return new OutOfRange(
+                Code.OFFSET_TRIMMED,
+                "log '" + log.name() + "' has no record at offset " + offset
+                        + ": compaction has removed it, or its transaction was aborted",
+                log.startOffset(),
+                log.endOffset());
+    }
+
     /** For a reader that continues a history. */
     public static ServiceException partitionDeleted(String topic, LogInfo first) {
         return new OutOfRange(

@@ -96,8 +96,10 @@ public final class RecordCopies {
         lookup.requireReadable(call, log, offset + 1);
         var reader = new JobReader(replica, log, 1);
         reader.read(List.of(JobRange.fresh(offset, offset + 1)));
-        if (reader.runs().isEmpty()) { // the record was compacted away, or its transaction was aborted
-            throw ServiceException.trimmed(name, offset, log.startOffset(), log.endOffset());
+        if (reader.runs().isEmpty()) {
+            LogInfo now = replica.find(log.id()).orElseThrow(() -> ServiceException.deleted(name));
+            LogLookup.checkWithin(now, offset); // a trim may have overtaken the read
+            throw ServiceException.noRecord(now, offset);
         }
         return reader.runs().getFirst();
     }
