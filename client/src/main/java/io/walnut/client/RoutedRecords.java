@@ -6,7 +6,7 @@ import java.util.RandomAccess;
 
 /**
  * The records that {@link PartitionedLog#split} has assigned to a partition. They remember by which number of partitions, so that the leader
- * can keep their order if the topic has grown since. A component of {@link LogAppend} would break the patterns that match it. Immutable.
+ * can keep their order if the topic has grown since. A component of {@link LogAppend} would change its equality. Immutable.
  */
 final class RoutedRecords extends AbstractList<Record> implements RandomAccess {
     private final List<Record> records;
