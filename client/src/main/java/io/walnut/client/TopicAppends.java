@@ -113,7 +113,7 @@ final class TopicAppends {
                         }
                     }
                     List<Appended> appended = send.apply(routed.build());
-                        return firsts.stream().map(appended::get).toList();
+                    return firsts.stream().map(appended::get).toList();
                 }));
     }
 

@@ -58,7 +58,10 @@ final class TopicRouting {
         /** Returns the fields of the request that say how the records were routed. */
         AppendRequest route() {
             var fields = AppendRequest.newBuilder().setRoutedBy(RoutedRecords.routedBy(append));
-            return (scope == null ? fields : fields.setTopicPart(scope.toBuilder().setCopies(copies))).build();
+            return (scope == null
+                            ? fields
+                            : fields.setTopicPart(scope.toBuilder().setCopies(copies)))
+                    .build();
         }
     }
 

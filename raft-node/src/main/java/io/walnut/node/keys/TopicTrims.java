@@ -1,5 +1,6 @@
 package io.walnut.node.keys;
 
+import com.google.common.base.Throwables;
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.collect.Lists;
@@ -172,7 +173,11 @@ public final class TopicTrims {
         Map<ByteBuffer, HiddenValues.Candidate> newest = new HashMap<>();
         long[] bytes = {0};
         // A deleted partition can come back with its own copies, after their originals have gone.
-        boolean takesAll = pages.state().logs().describe(logId).filter(log -> log.endOffset() == to).isPresent();
+        boolean takesAll = pages.state()
+                .logs()
+                .describe(logId)
+                .filter(log -> log.endOffset() == to)
+                .isPresent();
         long firstCopy = takesAll ? hidden.firstUncompactedCopy(logId) : Long.MAX_VALUE;
         SortedSet<Long> ownCopies = new TreeSet<>();
         long next = new RecordScan(pages, logId).skippingLosses().visit(from, to, (offset, record, _) -> {
@@ -230,7 +235,8 @@ public final class TopicTrims {
         } catch (TimeoutException e) {
             throw new TimeoutException("the values of deleted keys are still being removed");
         } catch (ExecutionException e) {
-            throw new TimeoutException("the values of deleted keys are not removed yet (" + e.getCause().getMessage() + ")");
+            throw new TimeoutException("the values of deleted keys are not removed yet ("
+                    + Throwables.getRootCause(e).getMessage() + ")");
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("this node is stopping");

@@ -366,7 +366,8 @@ public final class RetentionScheduler implements AutoCloseable {
     }
 
     private static UncheckedIOException cannotCompact(long logId, IOException cause) {
-        return new UncheckedIOException("cannot compact the log with the id " + logId + ": " + cause.getMessage(), cause);
+        return new UncheckedIOException(
+                "cannot compact the log with the id " + logId + ": " + cause.getMessage(), cause);
     }
 
     private void compactNow(long logId, boolean scheduled) {

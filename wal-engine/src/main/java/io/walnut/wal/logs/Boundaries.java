@@ -33,8 +33,8 @@ public record Boundaries(long last, List<Boundary> ends) {
 
     /** Returns the first boundary that follows the record at an offset. */
     public Boundary after(long offset) {
-        int found =
-                Collections.binarySearch(ends, new Boundary(0, offset, false), Comparator.comparingLong(Boundary::endOffset));
+        int found = Collections.binarySearch(
+                ends, new Boundary(0, offset, false), Comparator.comparingLong(Boundary::endOffset));
         int next = found < 0 ? -found - 1 : found + 1;
         return next < ends.size() ? ends.get(next) : Boundary.FUTURE;
     }

@@ -187,7 +187,8 @@ record RemovalRules(Model model) {
         return log.alteredIndex < copy.appendedIndex
                 && log.name.replaceFirst("\\d+$", "").equals(copy.log.name.replaceFirst("\\d+$", ""))
                 && log.records.values().stream()
-                        .filter(record -> record.appendedIndex == copy.appendedIndex && !record.redundant && !record.lost)
+                        .filter(record ->
+                                record.appendedIndex == copy.appendedIndex && !record.redundant && !record.lost)
                         .filter(record -> copy.payload.key().equals(record.payload.key()))
                         .anyMatch(record -> record.isLive()
                                 ? log.deletedIndex == index

@@ -403,7 +403,8 @@ class KeyVersionsTest {
         create("rerun", 0);
         walnut.append("rerun", put("k", "1"));
         for (int offset = 0; offset < 3; offset++) {
-            assertThat(walnut.append("rerun", AppendCondition.keyAt(KEY, offset), put("k", "x")).firstOffset())
+            assertThat(walnut.append("rerun", AppendCondition.keyAt(KEY, offset), put("k", "x"))
+                            .firstOffset())
                     .isEqualTo(offset + 1);
         }
     }

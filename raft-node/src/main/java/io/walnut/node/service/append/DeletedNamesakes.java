@@ -24,17 +24,22 @@ record DeletedNamesakes(LogReplica replica) {
     void requireUnambiguous(String name, RecordPage.Run newest, long deadlineNanos) throws ServiceException {
         long offset = newest.baseOffset();
         DeletedLogs all = replica.deletedLogs();
-        for (RecoverableLog deleted : Stream.concat(all.recoverableAs(name), all.recoverablePartitionsOf(name)).toList()) {
+        for (RecoverableLog deleted : Stream.concat(all.recoverableAs(name), all.recoverablePartitionsOf(name))
+                .toList()) {
             boolean isOnePartition = !deleted.name().equals(name) && deleted.partitions() > 0;
             for (LogInfo log : all.describeLogs(deleted.id())) {
                 if (replica.environment().nanoTime() - deadlineNanos > 0) {
                     throw ServiceException.unavailable("the search of the deleted logs with the name '" + name
                             + "' takes too long; give the key's version instead of its offset, or purge them");
                 }
-                if (offset < log.endOffset() && (!isOnePartition || log.name().equals(name)) && mayDiffer(log, newest)) {
+                if (offset < log.endOffset()
+                        && (!isOnePartition || log.name().equals(name))
+                        && mayDiffer(log, newest)) {
                     throw ServiceException.refused("the key is at offset " + offset + " of '" + name
-                            + "', and may have had another value at that offset in the deleted log '" + log.name() + "' (id "
-                            + deleted.id() + "); give the key's version instead of its offset, or run 'walnut log purge "
+                            + "', and may have had another value at that offset in the deleted log '" + log.name()
+                            + "' (id "
+                            + deleted.id()
+                            + "); give the key's version instead of its offset, or run 'walnut log purge "
                             + deleted.name() + "' once no client remembers the deleted log");
                 }
             }
@@ -42,7 +47,8 @@ record DeletedNamesakes(LogReplica replica) {
     }
 
     private boolean mayDiffer(LogInfo deleted, RecordPage.Run newest) {
-        RecordPage.Run old = replica.readDeleted(deleted.id(), newest.baseOffset()).orElse(null);
+        RecordPage.Run old =
+                replica.readDeleted(deleted.id(), newest.baseOffset()).orElse(null);
         if (old == null) {
             return true;
         }
@@ -51,7 +57,9 @@ record DeletedNamesakes(LogReplica replica) {
             BatchView now = new BatchView().over(newest.bytes().duplicate());
             return !then.next()
                     || !now.next()
-                    || (!then.deletes() && Objects.equals(then.key(), now.key()) && !then.value().equals(now.value()));
+                    || (!then.deletes()
+                            && Objects.equals(then.key(), now.key())
+                            && !then.value().equals(now.value()));
         } catch (MalformedRecordException e) {
             return true;
         }

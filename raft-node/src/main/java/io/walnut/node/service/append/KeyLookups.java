@@ -284,8 +284,11 @@ public final class KeyLookups {
                         ? topic != null && topics.isAmbiguous(topic, writes, key)
                         : !keys.keyLog().equals(newest.log().name()));
         if (newest != null && found == expected && !elsewhere && batch.logId() == Command.ANY_LOG) {
-            String seenIn = keys.keyLog() == null && topic != null ? topic.name() : newest.log().name();
-            new DeletedNamesakes(replica).requireUnambiguous(seenIn, newest.write().record(), deadlineNanos);
+            String seenIn = keys.keyLog() == null && topic != null
+                    ? topic.name()
+                    : newest.log().name();
+            new DeletedNamesakes(replica)
+                    .requireUnambiguous(seenIn, newest.write().record(), deadlineNanos);
         }
         return new Found(
                 new KeyChecks.Condition(

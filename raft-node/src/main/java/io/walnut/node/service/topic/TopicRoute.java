@@ -69,7 +69,9 @@ public record TopicRoute(
                 .withLogId(batch.logId())
                 .withKeys(
                         (partition == conditional ? batch.keys() : batch.keys().withoutCondition())
-                                .withRoute(scope == null ? null : new NewBatch.TopicPart(part.copies, scope.key()), scope == null ? 0 : series.count()))));
+                                .withRoute(
+                                        scope == null ? null : new NewBatch.TopicPart(part.copies, scope.key()),
+                                        scope == null ? 0 : series.count()))));
         return parts;
     }
 

@@ -219,7 +219,8 @@ public final class DeletedLogs {
     /** Lazily returns the deletions of single logs {@code name/NUMBER} that can be undone. */
     public Stream<RecoverableLog> recoverablePartitionsOf(String name) {
         return byName.subSet(new Named(name + "/0", 0), new Named(name + "/:", 0)).stream() // ':' follows the digits
-                .filter(each -> LogName.partitionNumber(each.name) >= 0 && LogName.parent(each.name).equals(name))
+                .filter(each -> LogName.partitionNumber(each.name) >= 0
+                        && LogName.parent(each.name).equals(name))
                 .flatMap(each -> find(each.id).stream())
                 .filter(deleted -> deleted.partitions() == 0);
     }

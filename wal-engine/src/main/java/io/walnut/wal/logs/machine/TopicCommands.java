@@ -349,7 +349,8 @@ final class TopicCommands {
         partitions.forEach(state.byId::beforeChange);
         synchronized (first) { // see TopicTable.boundaries
             for (LogState log : partitions) {
-                log.setBoundaries(log.boundaries().with(new Boundaries.Boundary(last + 1, log.endOffset(), resizes), partitions.size()));
+                log.setBoundaries(log.boundaries()
+                        .with(new Boundaries.Boundary(last + 1, log.endOffset(), resizes), partitions.size()));
             }
         }
     }
