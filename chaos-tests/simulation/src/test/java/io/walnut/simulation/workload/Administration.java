@@ -184,6 +184,19 @@ public final class Administration implements Activity {
         });
     }
 
+    /** Replaces a single log with an empty one that is compacted. */
+    void replaceWithMap(RandomGenerator random, String log) throws Exception {
+        delete(log);
+        Map<Setting, Long> settings = Map.of(Setting.COMPACT_BY_KEY, 1L);
+        long requestId = random.nextLong();
+        admin.say("creates " + log + " with " + settings);
+        admin.call(
+                scene.reasons()
+                        .needs(settings)
+                        .may(Code.LOG_EXISTS, () -> !scene.model.logsOf(log).isEmpty()),
+                (node, call) -> node.service().logs().create(call, log, settings, false, requestId));
+    }
+
     private void alter(RandomGenerator random, String name) throws Exception {
         alter(admin.describe(name), settings(random, scene.model.version(), 1 + random.nextInt(2)));
     }

@@ -36,6 +36,7 @@ public final class Recipes implements Activity {
     private final Scene scene;
     private final Model model;
     private final SimulatedClient counter;
+    private final Administration rebuilder;
     private final SimulatedClient bank;
     private final SimulatedClient table;
     private final List<SimulatedClient> workers;
@@ -51,6 +52,7 @@ public final class Recipes implements Activity {
         this.rivals = IntStream.rangeClosed(1, 3)
                 .mapToObj(number -> new SimulatedClient(scene, "Rival counter " + number))
                 .toList();
+        this.rebuilder = new Administration(scene, "The rebuilder");
         this.bank = new SimulatedClient(scene, "The bank");
         this.table = new SimulatedClient(scene, "The table");
         this.workers = List.of(new SimulatedClient(scene, "Worker 1"), new SimulatedClient(scene, "Worker 2"));
@@ -60,7 +62,14 @@ public final class Recipes implements Activity {
     public List<Event> events() {
         return List.of(
                 counter.event(
-                        6, random -> compareAndSet(random, counter, scene.anyLog(random), Scene.anyKey(random), true)),
+                        6,
+                        random -> compareAndSet(
+                                random,
+                                counter,
+                                scene.anyLog(random),
+                                Scene.anyKey(random),
+                                own -> think(counter, own))),
+                rebuilder.admin.event(1, this::outliveALog),
                 new Event(5, this::contend),
                 bank.event(5, this::transfer),
                 table.event(3, this::buildTable),
@@ -79,7 +88,7 @@ public final class Recipes implements Activity {
     @Override
     public List<LogAction> operations() {
         return List.of(
-                counter.on((random, log) -> compareAndSet(random, counter, log, Scene.anyKey(random), false)),
+                counter.on((random, log) -> compareAndSet(random, counter, log, Scene.anyKey(random), _ -> {})),
                 (random, _) -> contend(random));
     }
 
@@ -97,7 +106,7 @@ public final class Recipes implements Activity {
             String key = "k0"; // the most frequent one, which probably has a value
             rivals.forEach(rival -> rival.start(random, own -> {
                 if (own.nextInt(3) > 0) {
-                    compareAndSet(own, rival, log, key, false);
+                    compareAndSet(own, rival, log, key, _ -> {});
                 } else {
                     overwrite(own, rival, log, key);
                 }
@@ -105,21 +114,36 @@ public final class Recipes implements Activity {
         }
     }
 
+    /** Between a get and its condition, a new log takes the name, and gets a record at the same offset. */
+    private void outliveALog(RandomGenerator random) throws Exception {
+        String log = Scene.pick(random, List.of("a", "b"));
+        SimulatedClient.Task rebuild = own -> {
+            rebuilder.replaceWithMap(own, log);
+            append(rebuilder.admin, log, new WrittenRecord("k0", scene.newValue()));
+        };
+        rebuild.run(random);
+        compareAndSet(random, rebuilder.admin, log, "k0", rebuild);
+    }
+
     /** Writes or deletes a key without a condition, about when the rivals have looked it up. */
     private void overwrite(RandomGenerator random, SimulatedClient rival, String log, String key) throws Exception {
         var record = new WrittenRecord(key, random.nextInt(3) == 0 ? scene.newValue() : null);
         rival.environment.sleep(Duration.ofMillis(random.nextLong(12)));
-        rival.say("appends " + record + " to " + log);
-        NewBatch batch = rival.batch(log, List.of(record), null, OptionalLong.empty());
-        rival.call(
+        append(rival, log, record);
+    }
+
+    private static void append(SimulatedClient client, String log, WrittenRecord record) throws Exception {
+        client.say("appends " + record + " to " + log);
+        NewBatch batch = client.batch(log, List.of(record), null, OptionalLong.empty());
+        client.call(
                 1,
-                rival.reasonsToRefuse(batch),
+                client.reasonsToRefuse(batch),
                 (node, call) -> node.service().appends().append(call, batch).get());
     }
 
     /** No update is lost: the new value directly follows the one from which it was computed. */
     private void compareAndSet(
-            RandomGenerator random, SimulatedClient counter, String name, String text, boolean thinks)
+            RandomGenerator random, SimulatedClient counter, String name, String text, SimulatedClient.Task meanwhile)
             throws Exception {
         LogInfo log = counter.describe(name);
         var next = new WrittenRecord(text, scene.newValue());
@@ -134,7 +158,7 @@ public final class Recipes implements Activity {
                         .reads()
                         .get(call, TopicName.of(log.name()), key, Consistency.LINEARIZABLE, null));
         long seen = answer.found().map(found -> found.record().baseOffset()).orElse(KeyChecks.ABSENT);
-        boolean byVersion = !answer.version().isEmpty() && random.nextInt(4) > 0;
+        boolean byVersion = !answer.version().isEmpty() && random.nextInt(3) > 0;
         if (byVersion) {
             expectUnchanged(next, name, askedIndex, model.index());
         } else if (seen != KeyChecks.ABSENT && askedIndex == model.index()) {
@@ -146,9 +170,7 @@ public final class Recipes implements Activity {
                                     "compare-and-set loses no update",
                                     () -> record + " has an offset from a deleted log")));
         }
-        if (thinks) {
-            think(counter, random);
-        }
+        meanwhile.run(random);
         model.promises.whenAppended(next, record -> {
             List<ModelRecord> since = record.log
                     .live()
