@@ -422,7 +422,7 @@ public final class Model {
                 }
             }
             case Command.DeclareTopic declare ->
-                topics.declare(partitions(declare.series()).getFirst(), declare.declared());
+                topics.declareByHand(partitions(declare.series()).getFirst(), declare.declared());
             case Command.FenceTopic fence -> topics.fence(partitions(fence.series()), fence.epoch());
             case Command.ConfigureTopicQueue queue -> topics.configure(partitions(queue.series()), queue);
             case Command.MoveTopicCursor move -> topics.move(partitions(move.series()), move);

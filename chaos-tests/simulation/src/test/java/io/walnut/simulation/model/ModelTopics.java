@@ -40,8 +40,10 @@ public final class ModelTopics {
     private static final class Topic {
         boolean declared;
 
-        /** The last entry that has turned it into numbered logs, or back. */
-        long redeclaredIndex = -1;
+        /** The last entry with which {@code log declare} has changed it. */
+        long declaredIndex = -1;
+
+        boolean wasUndeclared;
 
         long epoch;
         final Map<Setting, Long> settings = new EnumMap<>(Setting.class);
@@ -64,7 +66,12 @@ public final class ModelTopics {
 
     /** Returns the last entry with which a topic has become numbered logs or a topic again, or -1. */
     public long redeclaredIndex(ModelLog log) {
-        return of(log).map(topic -> topic.redeclaredIndex).orElse(-1L);
+        return of(log).filter(topic -> topic.wasUndeclared).isPresent() ? declaredIndex(log) : -1;
+    }
+
+    /** Like {@link #redeclaredIndex}, but also for logs that were created one by one, and have become a topic for the first time. */
+    public long declaredIndex(ModelLog log) {
+        return of(log).map(topic -> topic.declaredIndex).orElse(-1L);
     }
 
     /** False before topics are stored. */
@@ -135,11 +142,19 @@ public final class ModelTopics {
         }
     }
 
+    void declareByHand(ModelLog first, boolean declared) {
+        Topic topic = entry(first);
+        if (topic.declared != declared) {
+            topic.declaredIndex = model.index();
+            topic.wasUndeclared |= !declared;
+            declare(first, declared);
+        }
+    }
+
     void declare(ModelLog first, boolean declared) {
         Topic topic = entry(first);
         if (topic.declared != declared) {
             topic.declared = declared;
-            topic.redeclaredIndex = !declared || topic.redeclaredIndex >= 0 ? model.index() : -1;
             topic.epoch = 0;
             topic.settings.clear();
             topic.settings.putAll(first.settings);

@@ -296,8 +296,10 @@ public final class GrowingMap implements Activity {
                 .allMatch(deleted -> deleted <= index);
     }
 
+    /** Includes the numbered logs behind a gap, which a repeat still names. Bug: repeat-names-a-log-before-the-gap. */
     private List<ModelRecord> copies(WrittenRecord payload) {
-        return topic.partitions().stream()
+        return model.logs().stream()
+                .filter(log -> log.name.startsWith(TOPIC + "/"))
                 .flatMap(log -> log.records.values().stream())
                 .filter(record -> record.payload.equals(payload))
                 .toList();

@@ -168,8 +168,10 @@ public final class KeyMap {
                 && newer.removedIndex > newer.log.withoutKeysIndex + 1) {
             return true;
         }
-        long redeclaredIndex = model.topics.redeclaredIndex(newer.log);
-        boolean stayed = redeclaredIndex < 0 || (topic.isDeclared() && wasRemovedAfter(newer, redeclaredIndex));
+        // partitions.md: if you "declare the topic", "the map begins with the records that the topic has then".
+        // Bug: declared-topic-uncovers-a-value.
+        long declaredIndex = model.topics.declaredIndex(newer.log);
+        boolean stayed = declaredIndex < 0 || (topic.isDeclared() && wasRemovedAfter(newer, declaredIndex));
         if (newer.removal != ModelRecord.Removal.COMPACTED) {
             // upgrades.md: "Before the switch, a trim of one partition [...] can make gets return an older value".
             // partitions.md: "the map begins with the records that the topic has then". Bug: trim-uncovers-a-value.

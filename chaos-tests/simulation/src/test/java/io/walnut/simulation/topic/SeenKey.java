@@ -76,7 +76,7 @@ record SeenKey(
         List<ModelLog> logs = topic.logs();
         return first != null
                 && !logs.isEmpty()
-                && topic.group().model.topics.redeclaredIndex(first) <= beganIndex
+                && topic.group().model.topics.declaredIndex(first) <= beganIndex
                 && (logs.size() == 1 || topic.hasAlwaysBeenDeclared())
                 && all.stream()
                         .filter(log -> log.hasHadName(topic.name(), beganIndex)
