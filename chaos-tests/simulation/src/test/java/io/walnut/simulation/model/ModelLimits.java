@@ -52,6 +52,10 @@ public final class ModelLimits {
         return jobs(log.id, queue, true) >= maxLockedJobs || jobs(log.id, queue, false) >= maxWaitingJobs;
     }
 
+    public long unfinishedJobs(ModelLog log, String queue) {
+        return jobs(log.id, queue, true) + jobs(log.id, queue, false);
+    }
+
     private long jobs(long logId, String queue, boolean locked) {
         return model.replica.queues().unfinished(logId, queue).stream()
                 .filter(range -> range.isLocked() == locked)

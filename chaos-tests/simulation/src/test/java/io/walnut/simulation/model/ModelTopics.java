@@ -14,6 +14,7 @@ import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -31,6 +32,9 @@ public final class ModelTopics {
 
     /** By the id of partition 0. */
     private final Map<ModelLog, Topic> topics = new LinkedHashMap<>();
+
+    /** The records that are appended through a topic's name, in a way that keeps the order of their keys. */
+    public final Set<WrittenRecord> ordered = new HashSet<>();
 
     private final List<Growth> growths = new ArrayList<>();
 
@@ -269,6 +273,19 @@ public final class ModelTopics {
                         && growth.index < newer.appendedIndex
                         && growth.partitions.contains(older.log)
                         && growth.partitions.contains(newer.log));
+    }
+
+    /**
+     * Returns whether a consumer must get two records of a topic in this order because of their key. partitions.md: "An append through the
+     * topic's name keeps its order even if its producer has not noticed the growth yet."
+     */
+    public boolean keepsOrderOfKey(ModelRecord older, ModelRecord newer) {
+        return older.appendedIndex < newer.appendedIndex
+                && older.payload.key() != null
+                && older.payload.key().equals(newer.payload.key())
+                && Stream.of(older, newer).allMatch(record -> ordered.contains(record.payload) && !record.redundant)
+                && isDeclared(older.log)
+                && declaredIndex(older.log) < older.appendedIndex;
     }
 
     private static long lowestEpoch(List<ModelLog> partitions) {

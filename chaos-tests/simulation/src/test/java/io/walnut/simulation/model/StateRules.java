@@ -6,6 +6,7 @@ import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.RecoverableLog;
 import io.walnut.wal.logs.machine.Batches;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
@@ -73,6 +74,15 @@ public final class StateRules {
                 new Answer("barred pack", state.archive().barred()),
                 new Answer("needed packs", List.copyOf(state.archive().neededPacks())),
                 new Answer("dead bytes", List.copyOf(state.archive().packsWithDeadBytes()))));
+        // StateFields leaves out the index of these names. Bug: snapshot-forgets-deleted-names.
+        state.deletedLogs()
+                .recoverableUpTo(Long.MAX_VALUE)
+                .forEach(log -> answers.add(new Answer(
+                        "deletions of " + log.name(),
+                        state.deletedLogs()
+                                .recoverableAs(log.name())
+                                .map(RecoverableLog::id)
+                                .toList())));
         for (long id : state.logs().ids()) {
             addLog(state, state.logs().describe(id).orElseThrow(), answers);
         }

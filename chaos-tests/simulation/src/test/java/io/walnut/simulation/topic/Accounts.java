@@ -6,8 +6,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.walnut.node.service.append.NewBatch;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.log.OffsetSpec;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.topic.TopicRouter;
+import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
@@ -53,6 +55,26 @@ final class Accounts {
         }
     }
 
+    /** Creates a key that was absent before a log has lost its oldest records. The keys that are in use are rarely absent for that long. */
+    void createAfterTrim(RandomGenerator random, SimulatedClient user, String name) throws InterruptedException {
+        String key = "new-" + scene.newValue();
+        get(random, user, name, key);
+        List<ModelLog> logs = new ModelTopic(scene.group, name)
+                .logs().stream().filter(log -> log.live().count() > 1).toList();
+        if (seen.isEmpty() || !seen.getFirst().key().equals(key) || logs.isEmpty()) {
+            return;
+        }
+        SeenKey absent = seen.getFirst();
+        ModelLog log = Scene.pick(random, logs);
+        var kept = new OffsetSpec.Last(log.live().count() - 1);
+        user.say("trims " + log.name + " to " + kept);
+        var _ = Reply.call(user, 1, (node, call) -> {
+            node.service().topics().trim(call, TopicName.of(log.name), kept);
+            return true;
+        });
+        change(user, List.of(absent));
+    }
+
     /** Changes one or two keys that have been read. */
     void change(RandomGenerator random, SimulatedClient user) throws InterruptedException {
         if (seen.isEmpty()) {
@@ -60,9 +82,15 @@ final class Accounts {
         }
         SeenKey one = random.nextBoolean() ? seen.getFirst() : Scene.pick(random, seen);
         SeenKey other = Scene.pick(random, seen);
-        List<SeenKey> keys = random.nextBoolean() && other.topic().equals(one.topic()) && !other.equals(one)
-                ? List.of(one, other)
-                : List.of(one);
+        change(
+                user,
+                random.nextBoolean() && other.topic().equals(one.topic()) && !other.equals(one)
+                        ? List.of(one, other)
+                        : List.of(one));
+    }
+
+    private void change(SimulatedClient user, List<SeenKey> keys) throws InterruptedException {
+        SeenKey one = keys.getFirst();
         List<WrittenRecord> records = keys.stream()
                 .map(each -> new WrittenRecord(each.key(), scene.newValue()))
                 .toList();

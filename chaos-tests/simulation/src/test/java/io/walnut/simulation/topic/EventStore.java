@@ -86,13 +86,14 @@ public final class EventStore implements Activity {
         }
         for (int left = random.nextInt(1, 6); left > 0 && !topic.partitions().isEmpty(); left--) {
             String key = Scene.pick(random, KEYS);
-            switch (random.nextInt(14)) {
+            switch (random.nextInt(15)) {
                 case 0, 1 -> append(user, events(random, TOPIC, key));
                 case 2 -> append(user, events(random, Scene.pick(random, topic.partitions()).name, key));
                 case 3, 4 -> decide(random, user, key);
                 case 10 -> accounts.change(random, user);
                 case 11 -> accounts.get(random, user, scene.anyName(random), key);
                 case 12, 13 -> readAfterSnapshot(random, user, key);
+                case 14 -> accounts.createAfterTrim(random, user, TOPIC);
                 case 8 -> appendToAll(random, user, key);
                 case 5 -> get(random, user, key);
                 case 6, 7 -> read(random, user, TOPIC, key);
@@ -270,6 +271,8 @@ public final class EventStore implements Activity {
                         "each error has a reason",
                         () -> reply + ", expected " + error);
             }
+            // keys.md: older records "count as removed, too. The same holds while a partition is deleted."
+            // Bug: any-deletion-trims-a-history.
             check(
                     reply.code() != Code.OFFSET_TRIMMED
                             || Stream.concat(before.stream(), model.logsOf(name).stream())

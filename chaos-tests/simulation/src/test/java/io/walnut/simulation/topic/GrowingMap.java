@@ -18,6 +18,7 @@ import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Reply;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
+import io.walnut.simulation.workload.TopicUse;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
@@ -50,6 +51,7 @@ public final class GrowingMap implements Activity {
     private final Accounts accounts;
     private final SimulatedClient user;
     private final SimulatedClient operator;
+    private final TopicUse reader;
     private final JavaWriter java;
     private final JavaWriter released;
     private final List<TopicWriter> writers;
@@ -94,6 +96,7 @@ public final class GrowingMap implements Activity {
         this.accounts = new Accounts(scene);
         this.user = new SimulatedClient(scene, "The map's user");
         this.operator = new SimulatedClient(scene, "The map's operator");
+        this.reader = new TopicUse(scene, "The map's reader");
         this.java = new JavaWriter(scene, user, TOPIC, false);
         this.released = new JavaWriter(scene, user, TOPIC, true);
         this.writers = List.of(java, released, new ServiceWriter(model, user, TOPIC));
@@ -115,7 +118,7 @@ public final class GrowingMap implements Activity {
         for (int left = 1 + random.nextInt(4); left > 0 && isMap(); left--) {
             TopicWriter writer = Scene.pick(random, writers);
             String key = Scene.pick(random, KEYS);
-            switch (random.nextInt(25)) {
+            switch (random.nextInt(27)) {
                 case 0, 1, 2, 3, 4 ->
                     write(random, writer, mayAddId(random, writer, Append.of(newRecords(random), topic.epoch())));
                 case 5, 6 -> repeat(random, writer);
@@ -126,6 +129,8 @@ public final class GrowingMap implements Activity {
                 case 18 -> awaitExpiry(random, writer, key);
                 case 19, 20, 21 -> accounts.get(random, user, TOPIC, key);
                 case 22, 23, 24 -> accounts.change(random, user);
+                case 25 -> accounts.createAfterTrim(random, user, TOPIC);
+                case 26 -> repeatAfterDeletion(random, writer);
                 case 12 -> putElsewhere(random, key);
                 case 13, 14 -> writeAcrossGrowth(random, key);
                 case 15 -> appendWithVagueCondition(random, writer, key);
@@ -219,6 +224,11 @@ public final class GrowingMap implements Activity {
                 .forEach(record -> model.promises.whenAppended(record, copy -> requireFirstCopy(first, copy)));
         long knownIndex = writer.knowsIndex();
         boolean fencesAll = isWhole(writer) && topic.isDeclared();
+        if (isWhole(writer)
+                && append.conditionKey() == null
+                && model.versionAt(knownIndex) >= StateVersion.BOUNDARIES) {
+            model.topics.ordered.addAll(append.records());
+        }
         map.sending(append.records(), new KeyMap.Write(model.index(), knownIndex));
 
         Optional<Reply<List<Stored>>> judged = send(random, writer, append);
@@ -256,8 +266,8 @@ public final class GrowingMap implements Activity {
     private Optional<Reply<List<Stored>>> send(RandomGenerator random, TopicWriter writer, Append append)
             throws InterruptedException {
         long knownIndex = writer.knowsIndex();
-        // errors.md: a former leader "can refuse a change because of the logs and settings that it last knew". Bug:
-        // record-limit-too-low.
+        // errors.md: a former leader "can refuse a change because of the logs and settings that it last knew".
+        // Bug: leader-ignores-a-switch-to-compaction.
         long beganIndex = scene.group.nodes.stream()
                 .flatMap(node -> node.running().stream())
                 .filter(node ->
@@ -339,17 +349,20 @@ public final class GrowingMap implements Activity {
         get(random, writer, key);
     }
 
-    /** The Java client goes on with the number of partitions that it has cached. */
+    /** The Java client goes on with the number of partitions that it has cached. All keys are written, because a growth moves only some. */
     private void writeAcrossGrowth(RandomGenerator random, String key) throws InterruptedException {
         write(random, java, Append.of(List.of(put(key)), topic.epoch()));
         grow(random, user);
-        write(random, writers.getLast(), Append.of(List.of(put(key)), topic.epoch()));
+        write(random, writers.getLast(), Append.of(KEYS.stream().map(this::put).toList(), topic.epoch()));
         write(
                 random,
                 java,
                 Append.of(
-                        List.of(random.nextBoolean() ? put(key) : record(key, null, BatchWriter.FOR_EVER)),
+                        random.nextBoolean()
+                                ? KEYS.stream().map(this::put).toList()
+                                : List.of(record(key, null, BatchWriter.FOR_EVER)),
                         topic.epoch()));
+        reader.startRead(random);
     }
 
     /** As librdkafka does, with its other partitioner. */
@@ -381,7 +394,7 @@ public final class GrowingMap implements Activity {
         return first.partitionZero.existsAs(TOPIC + "/0")
                 && first.append.records().stream()
                         .flatMap(record -> model.promises.copies(record).stream())
-                        .allMatch(copy -> topic.partitions().contains(copy.log))
+                        .allMatch(copy -> copy.log.exists() && copy.log.name.startsWith(TOPIC + "/"))
                 // upgrades.md: "Each partition keeps its own idempotency keys", so they go with it.
                 && (!first.perPartition || hasLostNoPartitionSince(first.beganIndex))
                 && scene.scheduler.millis() + model.clocks.slackSince(first.beganIndex)
@@ -432,6 +445,9 @@ public final class GrowingMap implements Activity {
         TopicWriter writer = first.append.anyRecords() ? writers.getLast() : chosen;
         boolean acknowledged = first.acknowledgedIndex != ModelRecord.NEVER;
         first.perPartition |= !acknowledged && !isWhole(writer);
+        if (first.perPartition) {
+            first.append.records().forEach(model.topics.ordered::remove);
+        }
         boolean same = !acknowledged || random.nextInt(3) > 0;
         List<WrittenRecord> records = same
                 ? first.append.records()
@@ -454,11 +470,9 @@ public final class GrowingMap implements Activity {
         if (reply == null || !acknowledged || !isInWindow(first) || mayMissRepeat(first)) {
             return;
         }
-        // partitions.md: a repeat fails "if a partition that got its records has been deleted since". Bug:
-        // repeat-forgotten-after-growth.
-        if (reply.code() == Code.LOG_NOT_FOUND
-                && countCopies(records) == before
-                && !hasLostNoPartitionSince(first.beganIndex)) {
+        // partitions.md: a repeat fails "if a partition that got its records has been deleted since".
+        // Bug: any-deletion-ends-repeats.
+        if (reply.code() == Code.LOG_NOT_FOUND && countCopies(records) == before && hasLostALogOf(first)) {
             return;
         }
         // upgrades.md: "Using a key again with other records is not always refused."
@@ -480,11 +494,55 @@ public final class GrowingMap implements Activity {
         }
     }
 
+    private boolean hasLostALogOf(FirstAttempt first) {
+        return model.allLogs().stream()
+                .flatMap(log -> log.records.values().stream())
+                .filter(record -> first.append.records().contains(record.payload))
+                .anyMatch(record -> record.log.deletions().anyMatch(index -> index > record.appendedIndex));
+    }
+
     private void repeatAfterGrowth(RandomGenerator random, TopicWriter writer) throws InterruptedException {
         repeatable.clear();
         write(random, writer, Append.of(newRecords(random), topic.epoch()).withId(scene.newValue(), false));
         grow(random, user);
         repeat(random, Scene.pick(random, writers));
+    }
+
+    /** Only numbered logs can lose one from the middle. The others are then deleted too, so that the run gets a topic again. */
+    private void repeatAfterDeletion(RandomGenerator random, TopicWriter writer) throws InterruptedException {
+        repeatable.clear();
+        write(random, writer, Append.of(newRecords(random), topic.epoch()).withId(scene.newValue(), false));
+        List<ModelLog> partitions = topic.partitions();
+        if (partitions.size() < 2 || !model.topics.areStored()) {
+            return;
+        }
+        int number = random.nextInt(1, partitions.size());
+        boolean leavesGap = number < partitions.size() - 1;
+        if (leavesGap) {
+            declare(user, false);
+        }
+        delete(partitions.get(number));
+        repeat(random, Scene.pick(random, writers));
+        for (ModelLog log : leavesGap ? partitions.reversed() : List.<ModelLog>of()) {
+            delete(log);
+        }
+    }
+
+    private void delete(ModelLog log) throws InterruptedException {
+        String name = log.name;
+        user.say("deletes " + name);
+        var _ = Reply.call(user, 1, (node, call) -> {
+            node.service().logs().delete(call, name, log.id, true);
+            return true;
+        });
+    }
+
+    private void declare(SimulatedClient client, boolean isTopic) throws InterruptedException {
+        client.say("declares " + (isTopic ? "a topic" : "numbered logs"));
+        var _ = Reply.call(client, 1, (node, call) -> {
+            node.service().topics().declare(call, TOPIC, isTopic);
+            return true;
+        });
     }
 
     private long countCopies(List<WrittenRecord> records) {
@@ -678,6 +736,9 @@ public final class GrowingMap implements Activity {
         if (partitions.isEmpty()) {
             return;
         }
+        if (model.topics.areStored() && !topic.isDeclared() && random.nextBoolean()) {
+            declare(operator, true);
+        }
         switch (random.nextInt(13)) {
             case 10, 11, 12 -> removeRecords(random, partitions);
             case 0, 1 -> fence(operator, partitions, topic.epoch() + 1);
@@ -720,6 +781,14 @@ public final class GrowingMap implements Activity {
         int size = 1 + random.nextInt(2);
         var settings =
                 Map.of(Setting.COMPACT_BY_KEY, 1L, Setting.KEEP_DELETES_MS, Scene.pick(random, List.of(1L, 2000L, 0L)));
+        if (model.topics.areStored() && random.nextInt(3) == 0) {
+            client.say("creates two numbered logs one by one");
+            return Reply.call(client, 2, (node, call) -> {
+                        var _ = node.service().logs().create(call, topic.partition(0), settings, true);
+                        return node.service().logs().create(call, topic.partition(1), settings, true);
+                    })
+                    .ok();
+        }
         long requestId = random.nextLong();
         client.say("creates the topic " + TOPIC + " with " + size + " partitions");
         return Reply.call(client, 2, (node, call) -> {

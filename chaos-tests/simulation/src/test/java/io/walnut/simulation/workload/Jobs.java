@@ -326,8 +326,10 @@ public final class Jobs implements Activity {
         List<Delivery.Job> jobs = delivery == null ? List.of() : delivery.jobs();
         check(
                 !jobs.isEmpty()
-                        || SmallHeap.holdsBackJobs(scene)
-                        || ready.stream().allMatch(record -> model.limits.holdsBackJobs(record.log, QUEUE))
+                        || ready.stream()
+                                .allMatch(record -> model.limits.holdsBackJobs(record.log, QUEUE)
+                                        || SmallHeap.holdsBackJobs(
+                                                scene, model.limits.unfinishedJobs(record.log, QUEUE)))
                         || model.index() > beganIndex
                         || !scene.troubles.wasStableSince(beganNanos),
                 "a take gets the jobs that are ready",

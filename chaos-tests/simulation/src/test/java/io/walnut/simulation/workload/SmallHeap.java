@@ -72,15 +72,20 @@ public final class SmallHeap implements Activity {
 
     /**
      * operations.md: "a queue gets new jobs only while it has fewer unfinished ones than the heap still has space for", jobs "can take
-     * half of the limit", and "The last tenth of their half is kept for queues without an unfinished job". Bug: waiting-job-holds-up-new-ones.
+     * half of the limit", and "The last tenth of their half is kept for queues without an unfinished job". Bug: no-jobs-for-idle-queues.
+     * Bug: heap-holds-back-jobs-early.
+     *
+     * @param unfinished the jobs that the queue has in the log
      */
-    static boolean holdsBackJobs(Scene scene) {
+    static boolean holdsBackJobs(Scene scene, long unfinished) {
         long jobs = scene.model.limits.jobsInHeap();
         return mayRefuse(scene)
                 && (scene.heapWasShortIndex == scene.model.index()
                         || scene.group.nodes.stream()
-                                .anyMatch(
-                                        node -> (2 * jobs + 2) * JOB_BYTES > node.heapBytes / HEAP_PER_LIMIT * 9 / 20));
+                                .anyMatch(node -> unfinished == 0
+                                        ? (jobs + 1) * JOB_BYTES > node.heapBytes / HEAP_PER_LIMIT / 2
+                                        : (jobs + unfinished + 2) * JOB_BYTES
+                                                > node.heapBytes / HEAP_PER_LIMIT * 9 / 20));
     }
 
     /** Returns whether the cluster may answer HEAP_FULL. {@link #add} judges that answer exactly. */
@@ -236,7 +241,32 @@ public final class SmallHeap implements Activity {
                 (node, call) -> node.service().queues().configure(call, BACKLOG, QUEUE, changes, OffsetSpec.START));
     }
 
+    /** Only this queue has enough unfinished jobs to come near its share of the heap. */
     private List<Delivery.Job> take() throws Exception {
+        long beganIndex = scene.model.index();
+        long beganNanos = scene.scheduler.nanoTime();
+        boolean ready = scene.model
+                .find(BACKLOG)
+                .filter(log -> scene.model.queues.of(log).contains(QUEUE)
+                        && !scene.model
+                                .queues
+                                .ready(log, QUEUE, scene.scheduler.millis())
+                                .isEmpty()
+                        && !scene.model.limits.holdsBackJobs(log, QUEUE)
+                        && !holdsBackJobs(scene, scene.model.limits.unfinishedJobs(log, QUEUE)))
+                .isPresent();
+        List<Delivery.Job> jobs = takeDespiteAFullHeap();
+        check(
+                !jobs.isEmpty()
+                        || !ready
+                        || scene.model.index() > beganIndex
+                        || !scene.troubles.wasStableSince(beganNanos),
+                "a take gets the jobs that are ready",
+                () -> "the heap has " + scene.model.limits.jobsInHeap() + " jobs");
+        return jobs;
+    }
+
+    private List<Delivery.Job> takeDespiteAFullHeap() throws Exception {
         var demand = new JobOperations.Demand(10, JobOperations.MAX_BYTES, Settlement.DEFAULT_DURATION, 0);
         return neverFull(consumer, (node, call) -> {
             long index = node.member().appliedIndex();

@@ -48,9 +48,13 @@ public final class TopicUse implements Activity {
     private final Map<String, String> positions = new HashMap<>();
 
     public TopicUse(Scene scene) {
+        this(scene, "The topic's user");
+    }
+
+    public TopicUse(Scene scene, String user) {
         this.scene = scene;
         this.model = scene.model;
-        this.client = new SimulatedClient(scene, "The topic's user");
+        this.client = new SimulatedClient(scene, user);
         this.keys = new KeyMap(scene, Scene.TOPIC);
     }
 
@@ -122,6 +126,11 @@ public final class TopicUse implements Activity {
         if (index == model.index()) {
             keys.judge(key, reply, beganMs);
         }
+    }
+
+    /** For another activity that has just appended records whose order matters. */
+    public void startRead(RandomGenerator random) {
+        client.start(random, this::read);
     }
 
     /** Reads a topic to its end, from its start or from where the last read has stopped, and may then wait for more. */
@@ -204,8 +213,8 @@ public final class TopicUse implements Activity {
         // partitions".
         // The partition with the oldest unread record is therefore checked. Bug: reader-waits-at-every-growth.
         List<Long> unread = IntStream.range(0, offsets.size())
-                .mapToObj(number -> partitions.get(number).records.get(offsets.get(number)))
-                .map(next -> next == null ? ModelRecord.NEVER : next.appendedIndex)
+                .mapToObj(number -> partitions.get(number).records.ceilingEntry(offsets.get(number)))
+                .map(next -> next == null ? ModelRecord.NEVER : next.getValue().appendedIndex)
                 .toList();
         for (int number = 0; number < offsets.size(); number++) {
             long next = unread.get(number);
@@ -218,7 +227,7 @@ public final class TopicUse implements Activity {
         }
     }
 
-    /** Checks that the records of a page have not overtaken one from before a growth. */
+    /** Checks that the records of a page have not overtaken one from before a growth, or an earlier one of their key. */
     private void checkOrder(TopicScan scan, List<ModelLog> partitions, Scan pages) {
         if (pages.records.isEmpty()) {
             return;
@@ -234,6 +243,13 @@ public final class TopicUse implements Activity {
                         other.equals(newest.log) || !older.isLive() || !model.topics.grewBetween(older, newest),
                         "a reader gets the records from before a growth first",
                         () -> newest + " comes before " + older);
+                for (long offset : pages.records.keySet()) {
+                    ModelRecord newer = newest.log.records.get(offset);
+                    check(
+                            other.equals(newer.log) || !older.isLive() || !model.topics.keepsOrderOfKey(older, newer),
+                            "a reader of a topic gets the records of a key in order",
+                            () -> newer + " comes before " + older);
+                }
             }
         }
     }
