@@ -516,6 +516,26 @@ class KeyVersionsTest {
         assertThat(walnut.get("numbered", KEY).orElseThrow().value()).asString().isEqualTo("newer");
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aRepeatSucceedsAlthoughItsConditionCanNoLongerBeChecked(boolean byVersion) {
+        String name = "repeated-" + byVersion;
+        for (int number = 0; number < 2; number++) {
+            walnut.createLog(name + "/" + number, INDEXED);
+        }
+        AppendCondition once = (byVersion
+                        ? AppendCondition.keyUnchanged(version(name, "k"))
+                        : AppendCondition.keyAbsent(KEY))
+                .withIdempotencyKey("once");
+        walnut.append(name, once, put("k", "first"));
+        walnut.append(name + "/" + (1 - HOME), put("k", "removed"));
+        walnut.trim(name + "/" + (1 - HOME), 1);
+        assertThatThrownBy(() -> walnut.get(name, KEY)).isInstanceOf(WalnutException.Refused.class);
+
+        assertThat(walnut.append(name, once, put("k", "first")).firstOffset()).isZero();
+        assertThat(walnut.describe(name + "/" + HOME).endOffset()).isEqualTo(1);
+    }
+
     @Test
     void aChangeOfTheSettingsKeepsTheOrderWithinAnAppend() {
         String home = "switched/" + HOME;

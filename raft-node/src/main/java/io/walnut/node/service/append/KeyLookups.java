@@ -86,13 +86,16 @@ public final class KeyLookups {
         if (!batch.hasKeys() && !policy.findsKeys() && topic == null && routedBy == 0) {
             return KeyChecks.NONE;
         }
-        ByteBuffer key = keys.conditionKey();
-        List<KeyVersion> seen = parse(keys.versions());
+        String id = keys.idempotencyKey();
+        NewBatch.RoutedKey routed = part == null ? null : part.key();
+        // The state never appends a batch that was routed as a repeat, so its conditions need no lookup, which can be
+        // refused.
+        boolean repeats = topic != null && id != null && routed != null && routed.repeat();
+        ByteBuffer key = repeats ? null : keys.conditionKey();
+        List<KeyVersion> seen = repeats ? List.of() : parse(keys.versions());
         boolean hasVersion = seen.stream().anyMatch(version -> version.key().equals(key));
         Found found = key == null || hasVersion ? null : find(call, log, topic, key, batch);
-        String id = keys.idempotencyKey();
         int own = batch.count() - batch.copies();
-        NewBatch.RoutedKey routed = part == null ? null : part.key();
         return new KeyChecks(
                 policy.findsKeys() ? fingerprints(log, records, batch.count()) : null,
                 found == null ? null : found.condition,

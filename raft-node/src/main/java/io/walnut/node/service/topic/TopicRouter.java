@@ -204,11 +204,13 @@ public final class TopicRouter {
         KnownTopic topic = keys.topic(series);
         var current = new LogSeries(topic.name(), topic.id(), topic.partitions());
         long deadlineNanos = wait.lookupDeadlineNanos(call);
-        var placement = new Placement(
-                topic.partitions(), partitionOfCondition(call, topic, batch, scope != null, deadlineNanos));
-        if (batch.keys().idempotencyKey() != null) {
-            long hash = KeyLookups.contentHash(batch.keys(), batch.records(), items.count());
-            FirstAppend first = stored ? appends.keys.first(call, topic, batch).orElse(null) : null;
+        if (batch.keys().conditionKey() != null && topic.partitions() > 1) {
+            LogCatalog.authorize(call, ServiceOperation.READ, current, 0);
+        }
+        boolean hasId = batch.keys().idempotencyKey() != null;
+        long hash = hasId ? KeyLookups.contentHash(batch.keys(), batch.records(), items.count()) : 0;
+        if (hasId && stored) { // before the lookup of a condition, which can be refused
+            FirstAppend first = appends.keys.first(call, topic, batch).orElse(null);
             if (first != null && first.contentHash() != hash) {
                 throw ServiceException.rejected(new Result.Rejection(
                         Reason.IDEMPOTENCY_CONFLICT,
@@ -225,6 +227,10 @@ public final class TopicRouter {
                         List.of(),
                         scope == null ? null : new NewBatch.TopicPart(0, routed));
             }
+        }
+        var placement =
+                new Placement(topic.partitions(), partitionOfCondition(topic, batch, scope != null, deadlineNanos));
+        if (hasId) {
             Optional<TopicRoute> earlier =
                     repeatByPartitions(call, topic, batch, items, placement.partition, deletes, deadlineNanos);
             if (earlier.isPresent()) {
@@ -237,7 +243,7 @@ public final class TopicRouter {
                     : new NewBatch.TopicPart(0, new NewBatch.RoutedKey(hash, placement.encode(), false));
         }
         var route = new TopicRoute(current, partitions(batch, items, placement), List.of(), scope);
-        boolean repeatable = scope == null && batch.keys().idempotencyKey() != null;
+        boolean repeatable = scope == null && hasId;
         return deletes ? withCopies(topic, route, items, _ -> true, repeatable, deadlineNanos) : route;
     }
 
@@ -245,15 +251,12 @@ public final class TopicRouter {
      * Returns the partition for the key of the batch's condition, or -1 for its home partition. A conditional change keeps the key in its
      * current partition, so that successive changes have distinct offsets.
      */
-    private int partitionOfCondition(
-            CallContext call, KnownTopic topic, NewBatch batch, boolean scoped, long deadlineNanos)
+    private int partitionOfCondition(KnownTopic topic, NewBatch batch, boolean scoped, long deadlineNanos)
             throws ServiceException {
         ByteBuffer key = batch.keys().conditionKey();
         if (key == null || topic.partitions() == 1) {
             return -1;
         }
-        LogCatalog.authorize(
-                call, ServiceOperation.READ, new LogSeries(topic.name(), topic.id(), topic.partitions()), 0);
         List<TopicKeys.Write> writes = keys.writes(topic, key, deadlineNanos);
         if (writes.isEmpty()) {
             return -1;
