@@ -157,7 +157,7 @@ public final class StateVersion {
     /** A log stores its {@link KeyMetadata}, and an append may have conditions on the versions of keys. */
     public static final int KEY_VERSIONS = 6;
 
-    /** Each partition stores its {@link Boundaries}, and a growth by no partition adds one. */
+    /** Each partition stores its {@link Boundaries}. */
     public static final int BOUNDARIES = 6;
 
     /** The first release that supports each version, from version 1 on. */
