@@ -114,7 +114,7 @@ final class RecordOptions {
             names = "--expect-key",
             paramLabel = "OFFSET",
             description =
-                    "Append only if the newest record of the first line's key is at this offset, or if that key is 'absent'; all lines as one atomic batch.")
+                    "Append only if the newest record of the first line's key is at this offset, or if that key is 'absent'; all lines as one atomic batch. Prefer --if-version, which is never ambiguous.")
     @Nullable
     String expectKey;
 
@@ -170,7 +170,7 @@ final class RecordOptions {
             throw new ParameterException(
                     spec.commandLine(),
                     "--expect-key is '" + expectKey
-                            + "'; expected 'absent', or the offset that 'walnut get --output json' prints");
+                            + "'; expected 'absent', or the offset that 'walnut get --output json' prints. For a version, use --if-version");
         }
         if (keyVersions.contains("")) {
             throw new ParameterException(

@@ -136,8 +136,9 @@ final class LogSearch implements AutoCloseable {
             }
             later = earlier;
         }
-        throw refusal("no backup has a " + describeWanted()
-                + "; check the name, or choose a point between two backups with --to-time");
+        throw refusal(
+                "no backup has a " + describeWanted()
+                        + "; if it was deleted after the newest backup, run 'walnut backup create' first. Otherwise check the name, or choose a point between two backups with --to-time");
     }
 
     private View begin(long index) throws IOException, InterruptedException {

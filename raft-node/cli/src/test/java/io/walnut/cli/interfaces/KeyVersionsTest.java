@@ -267,7 +267,7 @@ class KeyVersionsTest {
 
         assertThatThrownBy(() -> walnut.appendAll(List.of(transfer.onlyIf(AppendCondition.keyUnchanged(ann, bob)))))
                 .isInstanceOf(WalnutException.KeyMismatch.class)
-                .hasMessageContaining("version 2 in the append");
+                .hasMessageContaining("the version of the key 'bob' does not hold");
         assertThat(walnut.get("bank", "ann".getBytes(UTF_8))).isEmpty();
 
         var once = AppendCondition.keyUnchanged(ann, version("bank", "bob")).withIdempotencyKey("t-1");

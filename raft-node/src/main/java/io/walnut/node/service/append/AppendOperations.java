@@ -217,10 +217,11 @@ public final class AppendOperations {
             CallContext call, NewBatch batch, Quotas.Use use, @Nullable TracedAppend traced, Runnable admitted)
             throws ServiceException {
         AppendItem item = item(call, batch, use, CopiedDeletes.NONE);
-        if (batch.hasConditionOnTopic()) {
+        // With several versions, the error must say which one has failed.
+        if (batch.hasConditionOnTopic() || batch.keys().versions().size() > 1) {
             var result = (Result.Appends) wait.forChange(
                     call, leader.apply(new Command.Transaction(leader.nowMs(), List.of(item), List.of())));
-            keys.refuseIfAmbiguous(batch, item, result.outcomes().getFirst());
+            keys.explainMismatch(batch, item, result.outcomes().getFirst());
             return CompletableFuture.completedFuture(
                     AppendReceipt.of(result.outcomes().getFirst(), item, replica));
         }
@@ -358,7 +359,7 @@ public final class AppendOperations {
         List<AppendReceipt> receipts = new ArrayList<>(items.size());
         for (int i = 0; i < items.size(); i++) {
             Result.AppendOutcome outcome = result.outcomes().get(i);
-            keys.refuseIfAmbiguous(batches.get(i), items.get(i), outcome);
+            keys.explainMismatch(batches.get(i), items.get(i), outcome);
             // If a batch was aborted, another one has the reason, which is thrown here.
             if (!(outcome instanceof Result.NotAppended(Result.Rejection why)
                     && why.reason() == Result.Reason.ABORTED)) {

@@ -30,7 +30,7 @@ record DeletedNamesakes(LogReplica replica) {
             for (LogInfo log : all.describeLogs(deleted.id())) {
                 if (replica.environment().nanoTime() - deadlineNanos > 0) {
                     throw ServiceException.unavailable("the search of the deleted logs with the name '" + name
-                            + "' takes too long; give the key's version instead of its offset, or purge them");
+                            + "' takes too long; " + TopicKeys.USE_A_VERSION);
                 }
                 if (offset < log.endOffset()
                         && (!isOnePartition || log.name().equals(name))
@@ -39,8 +39,9 @@ record DeletedNamesakes(LogReplica replica) {
                             + "', and may have had another value at that offset in the deleted log '" + log.name()
                             + "' (id "
                             + deleted.id()
-                            + "); give the key's version instead of its offset, or run 'walnut log purge "
-                            + deleted.name() + "' once no client remembers the deleted log");
+                            + "); " + TopicKeys.USE_A_VERSION
+                            + ". If nobody needs or remembers the deleted log, 'walnut log purge " + deleted.name()
+                            + "' removes it for good");
                 }
             }
         }

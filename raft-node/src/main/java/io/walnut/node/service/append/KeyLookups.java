@@ -116,15 +116,25 @@ public final class KeyLookups {
                 routedBy);
     }
 
-    /** Throws if a batch was refused because its condition names an offset alone, which was ambiguous. */
-    void refuseIfAmbiguous(NewBatch batch, Command.AppendItem item, Result.AppendOutcome outcome)
+    /** Throws if a batch was refused for a reason that the state cannot name: the key of a version, or an ambiguous offset. */
+    void explainMismatch(NewBatch batch, Command.AppendItem item, Result.AppendOutcome outcome)
             throws ServiceException {
+        if (!(outcome instanceof Result.NotAppended(Result.Rejection why)) || why.reason() != Reason.KEY_MISMATCH) {
+            return;
+        }
+        KeyChecks.Versions compared = item.keys().versions();
+        if (compared != null && compared.failed() != KeyChecks.Versions.ALL_HOLD) {
+            ByteBuffer key =
+                    parse(batch.keys().versions()).get(compared.failed()).key();
+            String message = "the version of the key "
+                    + quoted(StandardCharsets.UTF_8.decode(key).toString())
+                    + " does not hold in '" + batch.log()
+                    + "': the key has changed, or the version is from another log or from before an undelete";
+            throw ServiceException.rejected(
+                    new Result.Rejection(why.reason(), message, why.startOffset(), why.endOffset(), why.expected()));
+        }
         KeyChecks.OfTopic topic = item.keys().topic();
-        if (topic != null
-                && topic.foundElsewhere()
-                && batch.keys().keyLog() == null
-                && outcome instanceof Result.NotAppended(Result.Rejection why)
-                && why.reason() == Reason.KEY_MISMATCH) {
+        if (topic != null && topic.foundElsewhere() && batch.keys().keyLog() == null) {
             throw TopicKeys.ambiguous(
                     replica.find(topic.foundLogId()).map(LogInfo::name).orElse(batch.log()), why.expected());
         }
@@ -158,10 +168,14 @@ public final class KeyLookups {
         for (String text : texts) {
             parsed.add(KeyVersion.parse(text)
                     .orElseThrow(() -> ServiceException.invalid("the version of the key is "
-                            + Printable.quoted(text.substring(0, Math.min(text.length(), MAX_QUOTED)))
+                            + quoted(text)
                             + "; expected the whole version that a get or a history has returned")));
         }
         return parsed;
+    }
+
+    private static String quoted(String text) {
+        return Printable.quoted(text.substring(0, Math.min(text.length(), MAX_QUOTED)));
     }
 
     /** A version of another log is compared, too, because only the state can tell a repeated append from a failed one. */

@@ -20,6 +20,9 @@ import java.util.stream.Collectors;
 
 /** Finds the records of a key in the partitions of a topic, or in a single log. Thread-safe. */
 public final class TopicKeys {
+    static final String USE_A_VERSION =
+            "give the key's version instead of its offset (--if-version, If-Match or keyUnchanged)";
+
     private final LogReplica replica;
 
     /** The newest record of a key in one log. */
@@ -187,9 +190,9 @@ public final class TopicKeys {
 
     /** Returns the error for a condition that {@link #isAmbiguous}. Clients do not retry it, because a new get would give the same offset. */
     public static ServiceException ambiguous(String log, long offset) {
-        return ServiceException.refused(
-                "the key is at offset " + offset + " of '" + log
-                        + "', and may have had the same offset in another partition; give the key's version instead of its offset, or name that partition");
+        return ServiceException.refused("the key is at offset " + offset + " of '" + log
+                + "', and may have had the same offset in another partition; " + USE_A_VERSION
+                + ", or name the partition in which you saw it (--expect-key-in or Walnut-Expected-Key-Log)");
     }
 
     private boolean mayHaveHad(LogInfo log, long offset, ByteBuffer key) throws ServiceException {

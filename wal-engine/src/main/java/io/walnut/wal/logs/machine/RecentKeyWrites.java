@@ -87,9 +87,8 @@ final class RecentKeyWrites {
         }
         return log.notAppended(
                 Reason.KEY_MISMATCH,
-                (versions.keys().size() == 1 ? "the version" : "version " + (versions.failed() + 1))
-                        + " in the append to '" + log.name()
-                        + "' does not hold: its key has changed, or it is from another log or from before an undelete",
+                "the version does not hold in '" + log.name()
+                        + "': its key has changed, or it is from another log or from before an undelete",
                 versions.foundOffset());
     }
 
