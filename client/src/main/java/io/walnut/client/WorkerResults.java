@@ -1,6 +1,7 @@
 package io.walnut.client;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -11,10 +12,8 @@ final class WorkerResults {
     static final class NotJoinable extends Exception {
         private static final long serialVersionUID = 1L;
 
-        NotJoinable(String log) {
-            super(
-                    "the handler returned appends to log '" + log
-                            + "' that each need their own condition; expected one condition for each log and record: put the results into one append");
+        NotJoinable(String message) {
+            super(message);
         }
     }
 
@@ -29,6 +28,7 @@ final class WorkerResults {
     static List<LogAppend> join(List<LogAppend> results, int inputs) throws NotJoinable {
         record Batch(AppendCondition condition, List<Record> records) {}
         Map<String, Batch> batches = new LinkedHashMap<>();
+        Map<String, Integer> routedBy = routedBy(results, inputs);
         for (LogAppend append : results) {
             if (append.records().isEmpty()) {
                 continue;
@@ -40,11 +40,37 @@ final class WorkerResults {
                     && (inputs == 1 || !batch.condition().hasKeys())) {
                 batch.records().addAll(append.records());
             } else {
-                throw new NotJoinable(append.log());
+                throw new NotJoinable("the handler returned appends to log '" + append.log()
+                        + "' that each need their own condition; expected one condition for each log and record: put the results into one append");
             }
         }
         List<LogAppend> joined = new ArrayList<>();
-        batches.forEach((log, batch) -> joined.add(new LogAppend(log, batch.condition(), batch.records())));
+        batches.forEach((log, batch) -> {
+            Integer partitions = routedBy.get(log);
+            List<Record> records =
+                    partitions == null ? batch.records() : new RoutedRecords(batch.records(), log, partitions);
+            joined.add(new LogAppend(log, batch.condition(), records));
+        });
         return joined;
+    }
+
+    /**
+     * Returns the number of partitions by which the results were routed, by log. The partitions of one atomic append have no order, so the
+     * results of several records are joined only if they agree on the number.
+     */
+    private static Map<String, Integer> routedBy(List<LogAppend> results, int inputs) throws NotJoinable {
+        Map<String, Integer> byLog = new HashMap<>();
+        Map<String, Integer> byTopic = new HashMap<>();
+        for (LogAppend append : results) {
+            int partitions = RoutedRecords.routedBy(append);
+            if (partitions > 0) {
+                String topic = append.log().substring(0, append.log().lastIndexOf('/'));
+                if (byTopic.computeIfAbsent(topic, unused -> partitions) != partitions && inputs > 1) {
+                    throw new NotJoinable("topic '" + topic + "' has changed its size between two calls of split in the handler");
+                }
+                byLog.putIfAbsent(append.log(), partitions);
+            }
+        }
+        return byLog;
     }
 }
