@@ -134,6 +134,7 @@ public final class PartitionedLog {
     /** Returns the partition of a key, for reads and for appends with conditions. */
     public Log partition(byte[] key) {
         List<String> logs = logs();
+        routing.switchTo(logs.size());
         return walnut.log(logs.get(partitionOf(key, logs.size())));
     }
 
@@ -197,19 +198,20 @@ public final class PartitionedLog {
      * until the delete is stored.
      */
     public CompletableFuture<Appended> appendAsync(Record record) {
-        if (routing.mayBeSwitching()) {
-            // A copy, because the caller may change its arrays when this method returns.
-            StoredBatch encoded = StoredBatch.newBuilder()
-                    .setBatch(BatchEncoder.encode(record))
-                    .build();
-            return routing.deferred.add(
-                    () -> sendAsync(BatchCodec.decode(name, encoded).get(0).record()));
+        List<TopicRouting.Part> parts = routing.splitAtOnce(record);
+        if (parts != null) {
+            return sendAsync(record, parts);
         }
-        return sendAsync(record);
+        // A copy, because the caller may change its arrays when this method returns.
+        StoredBatch encoded =
+                StoredBatch.newBuilder().setBatch(BatchEncoder.encode(record)).build();
+        return routing.deferred.add(encoded.getSerializedSize(), walnut.cluster.newDeadline(), () -> {
+            Record copy = BatchCodec.decode(name, encoded).get(0).record();
+            return sendAsync(copy, routing.split(AppendCondition.NONE, List.of(copy), true));
+        });
     }
 
-    private CompletableFuture<Appended> sendAsync(Record record) {
-        List<TopicRouting.Part> parts = routing.split(AppendCondition.NONE, List.of(record), true);
+    private CompletableFuture<Appended> sendAsync(Record record, List<TopicRouting.Part> parts) {
         if (parts.size() > 1) {
             try {
                 return CompletableFuture.completedFuture(send(parts).get(0));

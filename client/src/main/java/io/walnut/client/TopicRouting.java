@@ -122,7 +122,6 @@ final class TopicRouting {
     }
 
     private Cached load(Duration wait, int partitions) {
-        Cached before = cached;
         long outdatedRoutes = cluster.router().outdatedRoutes.get();
         DescribeLogResponse answer = new RetryingCaller(
                         cluster.withAttemptTimeout(cluster.attemptTimeout().plus(wait)))
@@ -140,10 +139,6 @@ final class TopicRouting {
                 : IntStream.range(0, answer.getPartitions())
                         .mapToObj(number -> name + "/" + number)
                         .toList();
-        if (before != null && before.logs.size() != logs.size()) {
-            // The next record of a key may now go to another partition, and must not overtake the appends in flight.
-            awaitInFlight();
-        }
         Cached loaded = new Cached(
                 logs, answer.getCompactedPartitions(), Deadline.in(CACHE_TIME, cluster.clock()), outdatedRoutes);
         cached = loaded;
@@ -179,29 +174,29 @@ final class TopicRouting {
         deferred.awaitEarlier();
         List<Part> parts = route(condition, records, scoped);
         if (hasKey(records)) {
-            // Another thread may have loaded the new number just before an append went by the old one.
-            long due = routeBy(parts.get(0).partitions);
-            if (due > settled.get()) {
-                awaitInFlight();
-                settled.accumulateAndGet(due, Math::max);
-            }
+            switchTo(parts.get(0).partitions);
         }
         return parts;
     }
 
-    /** Returns whether the next append may have to wait for those in flight, because the number of partitions may have changed. */
-    boolean mayBeSwitching() {
-        Cached known = cached;
-        return !deferred.isEmpty()
-                || (!inFlight.isEmpty()
-                        && known != null
-                        && (known.outdatedRoutes
-                                        != cluster.router().outdatedRoutes.get()
-                                || isUnsettled(known)));
+    /** Routes one asynchronous append. Returns null if it would have to wait for earlier ones, because the number of partitions has changed. */
+    @Nullable
+    List<Part> splitAtOnce(Record record) {
+        if (!deferred.isEmpty()) {
+            return null;
+        }
+        List<Part> parts = route(AppendCondition.NONE, List.of(record), true);
+        long due = record.key().isPresent() ? routeBy(parts.get(0).partitions) : 0;
+        return due > settled.get() ? null : parts;
     }
 
-    private synchronized boolean isUnsettled(Cached known) {
-        return routedBy != 0 && (routedBy != known.logs.size() || switches > settled.get());
+    /** If keys were routed by another number before, waits for the appends in flight, so that the next record of a key cannot overtake them. */
+    void switchTo(int partitions) {
+        long due = routeBy(partitions);
+        if (due > settled.get()) {
+            awaitInFlight();
+            settled.accumulateAndGet(due, Math::max);
+        }
     }
 
     private static boolean hasKey(List<Record> records) {

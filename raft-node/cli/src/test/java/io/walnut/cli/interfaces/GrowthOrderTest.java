@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.walnut.client.AppendCondition;
+import io.walnut.client.Appended;
+import io.walnut.client.LogAppend;
 import io.walnut.client.LogSettings;
 import io.walnut.client.OffsetSelector;
 import io.walnut.client.PartitionedLog;
@@ -29,6 +31,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
@@ -250,7 +253,7 @@ class GrowthOrderTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"append", "appendAll", "appendAsync", "split"})
+    @ValueSource(strings = {"append", "appendAll", "appendAsync", "split", "handler"})
     void aProducerThatHasNotNoticedAGrowthKeepsItsPlaceAmongOthers(String call) {
         PartitionedLog topic = create(call, 3);
         List<Walnut> clients = new ArrayList<>();
@@ -271,6 +274,7 @@ class GrowthOrderTest {
                     case "append" -> producer.append(record);
                     case "appendAll" -> producer.appendAll(new AppendCondition(-1, 0), List.of(record));
                     case "split" -> clients.get(key).appendAll(producer.split(List.of(record)));
+                    case "handler" -> appendInHandler(clients.get(key), producer.split(List.of(record)));
                     default -> producer.appendAsync(record).join();
                 };
                 assertThat(producer.logs()).hasSize(4);
@@ -280,6 +284,33 @@ class GrowthOrderTest {
             clients.forEach(Walnut::close);
         }
         assertRounds(readAll(topic), 3);
+    }
+
+    private static Object appendInHandler(Walnut client, List<LogAppend> results) {
+        String input = "input-" + UUID.randomUUID();
+        client.createLog(input);
+        var _ = client.append(input, record("any", 0));
+        try (Worker worker = client.worker("copy", input).start((_, _) -> results)) {
+            await("the results", () -> client.cursors(input).stream().anyMatch(cursor -> cursor.offset() == 1));
+            return worker;
+        }
+    }
+
+    @Test
+    void aCallbackThatFindsAGrowthDoesNotWaitForItsOwnThread() throws Exception {
+        PartitionedLog producer = create("keyless", 2);
+        var found = new CompletableFuture<Void>();
+        assertThat(producer.logs()).hasSize(2);
+        walnut.partitioned("keyless").grow(3);
+        var _ = producer.appendAsync(Record.of(new byte[1])).thenRun(() -> {
+            List<CompletableFuture<Appended>> sent = new ArrayList<>();
+            sent.add(producer.appendAsync(Record.of(new byte[1])));
+            producer.cursor("any"); // makes it ask for the partitions, as it would after 30 s
+            sent.add(producer.appendAsync(record("k", 0)));
+            var _ = CompletableFuture.allOf(sent.toArray(CompletableFuture[]::new)).thenAccept(found::complete);
+        });
+        found.get(20, TimeUnit.SECONDS);
+        assertThat(producer.logs()).hasSize(3);
     }
 
     @Test
