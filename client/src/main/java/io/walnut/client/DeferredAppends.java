@@ -78,8 +78,9 @@ final class DeferredAppends {
         try {
             while (waitingBytes >= (mayWait ? MAX_BYTES : 2L * MAX_BYTES)) {
                 if (!mayWait || end.passed()) {
-                    throw ClientErrors.overloaded("topic '" + topic + "': " + waiting.size()
-                            + " appends wait for the switch to a new number of partitions; no capacity within the deadline");
+                    throw ClientErrors.overloaded(
+                            "topic '" + topic + "': " + waiting.size()
+                                    + " appends wait for the switch to a new number of partitions; no capacity within the deadline");
                 }
                 long unused = shrunk.awaitNanos(end.remainingNanos());
             }

@@ -40,8 +40,9 @@ final class WorkerResults {
                     && (inputs == 1 || !batch.condition().hasKeys())) {
                 batch.records().addAll(append.records());
             } else {
-                throw new NotJoinable("the handler returned appends to log '" + append.log()
-                        + "' that each need their own condition; expected one condition for each log and record: put the results into one append");
+                throw new NotJoinable(
+                        "the handler returned appends to log '" + append.log()
+                                + "' that each need their own condition; expected one condition for each log and record: put the results into one append");
             }
         }
         List<LogAppend> joined = new ArrayList<>();
@@ -66,7 +67,8 @@ final class WorkerResults {
             if (partitions > 0) {
                 String topic = append.log().substring(0, append.log().lastIndexOf('/'));
                 if (byTopic.computeIfAbsent(topic, unused -> partitions) != partitions && inputs > 1) {
-                    throw new NotJoinable("topic '" + topic + "' has changed its size between two calls of split in the handler");
+                    throw new NotJoinable(
+                            "topic '" + topic + "' has changed its size between two calls of split in the handler");
                 }
                 byLog.putIfAbsent(append.log(), partitions);
             }

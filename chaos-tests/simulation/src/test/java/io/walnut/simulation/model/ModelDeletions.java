@@ -45,7 +45,7 @@ public final class ModelDeletions {
     }
 
     /**
-     * keys.md: an offset is refused if a deleted log "of the same name has another value of the key at that offset, or has removed or archived
+     * keys.md: an offset is refused if a deleted log "of the same name has another value or event of the key at that offset, or has removed or archived
      * the record there". Bug: any-namesake-refuses-an-offset.
      */
     public boolean makeAmbiguous(String name, String key, long offset, long sinceIndex) {

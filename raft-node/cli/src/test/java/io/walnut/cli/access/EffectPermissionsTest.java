@@ -14,9 +14,11 @@ import io.walnut.cli.access.Effects.Resource;
 import io.walnut.cli.access.Effects.Right;
 import io.walnut.cli.access.Effects.Subject;
 import io.walnut.cli.access.Effects.Way;
+import io.walnut.client.AppendCondition;
 import io.walnut.client.DeletedLog;
 import io.walnut.client.LogSettings;
 import io.walnut.client.QueueSettings;
+import io.walnut.client.Record;
 import io.walnut.client.WalnutException;
 import io.walnut.node.net.FreePorts;
 import io.walnut.node.security.SecureCluster;
@@ -514,6 +516,24 @@ class EffectPermissionsTest {
         DeletedLog own = delete("free-seller");
         assertThatThrownBy(() -> user.java.undelete(own, "seller/7"))
                 .hasMessageContaining("'append' on log 'seller/7'");
+    }
+
+    @Test
+    void aConditionRevealsNoDeletedLogThatTheClientMayNotRead() throws Exception {
+        LogSettings compacted = LogSettings.KEEP_ALL.withCompactByKey(true);
+        byte[] key = {1};
+        admin.java.createLog("buyer/7", compacted);
+        admin.java.append("buyer/7", Record.of(key, new byte[] {7}));
+        var _ = delete("buyer/7");
+        admin.command("acl add user all --topic buyer");
+        user.java.createLog("buyer", compacted);
+        user.java.append("buyer", Record.of(key, key));
+
+        AppendCondition seen = AppendCondition.keyAt(key, 0);
+        assertThatThrownBy(() -> admin.java.append("buyer", seen, Record.of(key, key)))
+                .hasMessageContaining("buyer/7");
+        assertThat(user.java.append("buyer", seen, Record.of(key, key)).firstOffset())
+                .isEqualTo(1);
     }
 
     @Test

@@ -307,7 +307,8 @@ class GrowthOrderTest {
             sent.add(producer.appendAsync(Record.of(new byte[1])));
             producer.cursor("any"); // makes it ask for the partitions, as it would after 30 s
             sent.add(producer.appendAsync(record("k", 0)));
-            var _ = CompletableFuture.allOf(sent.toArray(CompletableFuture[]::new)).thenAccept(found::complete);
+            var _ = CompletableFuture.allOf(sent.toArray(CompletableFuture[]::new))
+                    .thenAccept(found::complete);
         });
         found.get(20, TimeUnit.SECONDS);
         assertThat(producer.logs()).hasSize(3);

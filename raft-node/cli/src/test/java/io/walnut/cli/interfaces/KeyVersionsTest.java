@@ -409,6 +409,18 @@ class KeyVersionsTest {
         }
     }
 
+    @Test
+    void anEqualEventOfADeletedNamesakeMayFollowAnotherHistory() {
+        walnut.createLog("events", INDEXED);
+        walnut.append("events", put("k", "+100"), put("k", "-1"));
+        walnut.delete("events");
+        walnut.createLog("events", INDEXED);
+        walnut.append("events", put("k", "+1"), put("k", "-1"));
+
+        assertThatThrownBy(() -> walnut.append("events", AppendCondition.keyAt(KEY, 1), put("k", "-50")))
+                .isInstanceOf(WalnutException.Refused.class);
+    }
+
     private void create(String name, int partitions) {
         if (partitions == 0) {
             walnut.createLog(name, COMPACTED);

@@ -1,7 +1,10 @@
 package io.walnut.node.service.append;
 
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.DeletedLogOperations;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.RecoverableLog;
@@ -17,16 +20,20 @@ import java.util.stream.Stream;
  */
 record DeletedNamesakes(LogReplica replica) {
     /**
-     * Throws if a deleted log that is still kept may have had another value of a key at the offset of its newest record.
+     * Throws if a deleted log that is still kept may have had another value of a key at the offset of its newest record. Ignores the logs that
+     * the caller may not read: it cannot have seen them, and must not learn what they have.
      *
      * @param name the log, partition or topic in which the caller says that it has seen the offset
      */
-    void requireUnambiguous(String name, RecordPage.Run newest, long deadlineNanos) throws ServiceException {
+    void requireUnambiguous(
+            CallContext call, String name, RecordPage.Run newest, boolean keepsHistory, long deadlineNanos)
+            throws ServiceException {
         long offset = newest.baseOffset();
         DeletedLogs all = replica.deletedLogs();
         for (RecoverableLog deleted : Stream.concat(all.recoverableAs(name), all.recoverablePartitionsOf(name))
                 .toList()) {
             boolean isOnePartition = !deleted.name().equals(name) && deleted.partitions() > 0;
+            CallContext before = DeletedLogOperations.asItWas(replica, call, deleted);
             for (LogInfo log : all.describeLogs(deleted.id())) {
                 if (replica.environment().nanoTime() - deadlineNanos > 0) {
                     throw ServiceException.unavailable("the search of the deleted logs with the name '" + name
@@ -34,7 +41,8 @@ record DeletedNamesakes(LogReplica replica) {
                 }
                 if (offset < log.endOffset()
                         && (!isOnePartition || log.name().equals(name))
-                        && mayDiffer(log, newest)) {
+                        && before.may(ServiceOperation.READ, log.name())
+                        && mayDiffer(log, newest, keepsHistory)) {
                     throw ServiceException.refused("the key is at offset " + offset + " of '" + name
                             + "', and may have had another value at that offset in the deleted log '" + log.name()
                             + "' (id "
@@ -47,7 +55,8 @@ record DeletedNamesakes(LogReplica replica) {
         }
     }
 
-    private boolean mayDiffer(LogInfo deleted, RecordPage.Run newest) {
+    /** In a history, equal events can follow different ones, so only a copy of the same append counts. A restore keeps its time. */
+    private boolean mayDiffer(LogInfo deleted, RecordPage.Run newest, boolean keepsHistory) {
         RecordPage.Run old =
                 replica.readDeleted(deleted.id(), newest.baseOffset()).orElse(null);
         if (old == null) {
@@ -60,7 +69,8 @@ record DeletedNamesakes(LogReplica replica) {
                     || !now.next()
                     || (!then.deletes()
                             && Objects.equals(then.key(), now.key())
-                            && !then.value().equals(now.value()));
+                            && (!then.value().equals(now.value())
+                                    || (keepsHistory && old.timestampMs() != newest.timestampMs())));
         } catch (MalformedRecordException e) {
             return true;
         }

@@ -305,7 +305,12 @@ public final class KeyLookups {
                     ? topic.name()
                     : newest.log().name();
             new DeletedNamesakes(replica)
-                    .requireUnambiguous(seenIn, newest.write().record(), deadlineNanos);
+                    .requireUnambiguous(
+                            call,
+                            seenIn,
+                            newest.write().record(),
+                            replica.logs().policy(newest.log().id()).keepsHistory(),
+                            deadlineNanos);
         }
         return new Found(
                 new KeyChecks.Condition(

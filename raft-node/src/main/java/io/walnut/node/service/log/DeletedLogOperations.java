@@ -84,7 +84,7 @@ public final class DeletedLogOperations {
     }
 
     /** Other logs may have taken the names since the deletion, so they must not decide whether a rule for a topic applies. */
-    private static CallContext asItWas(LogReplica replica, CallContext call, RecoverableLog log) {
+    public static CallContext asItWas(LogReplica replica, CallContext call, RecoverableLog log) {
         return call.assumingPartitions(replica.deletedLogs().wasInTopic(log.id()));
     }
 
