@@ -163,8 +163,7 @@ final class RepairRound {
                             "node={} gets no copy of entry {}; it takes the leader's snapshot instead",
                             store.raft().id(),
                             index);
-                    store.log().dropDamagedTail();
-                    changed = true;
+                    changed |= store.log().dropDamagedTail();
                     return;
                 }
                 if (index > store.log().getLastCommittedIndex()) {

@@ -150,6 +150,20 @@ final class VisibleEntries {
         tags.put(bounds.last, EntryTag.of(term, LogEntryProto.LogEntryBodyCase.LOGENTRYBODY_NOT_SET));
     }
 
+    /** Caches the tag of the entry that a truncation has made the last one, so that later damage cannot hide where the log ends. */
+    void cacheLastTag() {
+        Bounds now = bounds;
+        try {
+            if (!now.isEmpty() && tags.get(now.last) == RecentTags.UNKNOWN) {
+                long tag = readTag(now.last);
+                tags.truncate(now.last);
+                tags.put(now.last, tag);
+            }
+        } catch (WalException e) {
+            LOG.debug("{}: the last entry, {}, waits for its repair", name, now.last, e);
+        }
+    }
+
     /** Sets the index from which {@link #cacheTag} will be called. */
     void cacheTagsFrom(long index) {
         tags.reset(index);

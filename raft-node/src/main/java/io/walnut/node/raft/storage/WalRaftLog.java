@@ -477,6 +477,7 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
         if (index <= old.last()) {
             Bounds remaining = new Bounds(old.first(), index - 1, old.before());
             flushed.shrink(() -> wal.truncateAfter(index - 1), remaining, index - 1);
+            visible.cacheLastTag();
         }
     }
 
@@ -592,15 +593,18 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
         });
     }
 
-    /** Drops a follower's entries from the first damaged one that is not committed here. The leader then sends a snapshot. */
-    public void dropDamagedTail() {
-        var _ = division.lock().holding(() -> {
+    /** Drops a follower's entries from the first damaged one that is not committed here. The leader then sends a snapshot. Returns whether it has. */
+    public boolean dropDamagedTail() {
+        return division.lock().holding(() -> {
             try (AutoCloseableLock _ = writeLock()) {
                 long index = visible.damage.firstFrom(getLastCommittedIndex() + 1);
-                if (index <= visible.last()) {
+                // The term of the new last entry must be known. If that entry is damaged too, the repair turns to it
+                // first.
+                boolean drops = index <= visible.last() && visible.skipUnreadable(index - 1) == index - 1;
+                if (drops) {
                     withoutVote(index, () -> truncateImpl(index).join());
                 }
-                return index;
+                return drops;
             }
         });
     }

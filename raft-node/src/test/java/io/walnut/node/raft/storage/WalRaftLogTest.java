@@ -8,6 +8,7 @@ import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
 import io.walnut.testing.Await;
+import io.walnut.wal.LsnRange;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalOptions;
@@ -698,16 +699,44 @@ public class WalRaftLogTest {
         assertThat(acknowledged.holds(TermIndex.valueOf(TERM, 9))).isTrue();
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aLogKnowsWhereItEndsAfterItHasDroppedADamagedTail(boolean damagedAgainBefore) throws Exception {
+        log.append(entries(TERM, 0, 10)).getFirst().get(10, TimeUnit.SECONDS);
+        snapshots.latest = TermIndex.valueOf(TERM, 4);
+        log.close();
+        damageOnDisk(entry(TERM, 7));
+        open(true);
+        log.acknowledgedEntries().setDetector(new LostEntryDetector(group));
+        // As after a repair of entry 7, whose tag is not in the cache.
+        damage.narrow(0, Long.MAX_VALUE, OffsetRanges.NONE);
+        damage.add(new LsnRange(8, 9), "test");
+
+        if (damagedAgainBefore) {
+            assertThat(log.dropDamagedTail()).isFalse();
+            assertThat(log.dropDamagedTail()).isTrue();
+        } else {
+            replaceFirstByte("x/7", '3');
+            assertThat(log.dropDamagedTail()).isTrue();
+            damageOnDisk(entry(TERM, 7));
+        }
+
+        assertThat(log.getLastEntryTermIndex()).isEqualTo(TermIndex.valueOf(TERM, damagedAgainBefore ? 6 : 7));
+    }
+
     /** Flips a byte of its command. */
     private void damageOnDisk(LogEntryProto entry) throws IOException {
-        String command = entry.getStateMachineLogEntry().getLogData().toStringUtf8();
+        replaceFirstByte(entry.getStateMachineLogEntry().getLogData().toStringUtf8(), 'x');
+    }
+
+    private void replaceFirstByte(String command, char replacement) throws IOException {
         int flipped = 0;
         try (DirectoryStream<Path> segments = Files.newDirectoryStream(group.resolve("wal"), "*.seg")) {
             for (Path segment : segments) {
                 int at = Files.readString(segment, StandardCharsets.ISO_8859_1).indexOf(command);
                 if (at >= 0) {
                     try (FileChannel file = FileChannel.open(segment, StandardOpenOption.WRITE)) {
-                        flipped += file.write(ByteBuffer.wrap(new byte[] {'x'}), at);
+                        flipped += file.write(ByteBuffer.wrap(new byte[] {(byte) replacement}), at);
                     }
                 }
             }
