@@ -76,7 +76,7 @@ public final class RepairWorld implements World {
     private final Path directory;
     final ScriptedRaft raft;
     private final DiskCopies copies;
-    private final LogTraffic traffic;
+    final LogTraffic traffic;
     private final RemovedRecords removed;
 
     /** Each seed has its own mixture. */
@@ -478,8 +478,8 @@ public final class RepairWorld implements World {
     }
 
     /**
-     * The limits of ADR 22 and {@link StorageMaintenance}: the member has lost its vote, or cannot prove that any copy of its missing entries
-     * is the right one.
+     * The limits of ADR 22 and {@link StorageMaintenance}: the member has lost its vote, or no copy of its missing entries is both
+     * provably the right one and of use to it.
      */
     private boolean needsLeader(SimulatedMember member) {
         long hole = member.log.damage().firstFrom(member.applied() + 1);
@@ -488,9 +488,23 @@ public final class RepairWorld implements World {
             case DAMAGED_LOG_WITHOUT_COPY ->
                 raft.members.stream()
                         .noneMatch(other -> termAt(other, hole) > 0
-                                && !Collections.disjoint(termsFrom(member, hole), termsFrom(other, hole)));
+                                && !Collections.disjoint(termsFrom(member, hole), termsFrom(other, hole))
+                                && !isReducedAndBehind(other, hole, member));
             default -> false;
         };
+    }
+
+    /**
+     * ADR 46, on reduced copies: "If it has not applied the entry, it gets a whole copy or the leader's snapshot." The holder of the copy
+     * cannot become that leader if its log is behind. Bug: repair-takes-any-reduced-copy.
+     */
+    private static boolean isReducedAndBehind(SimulatedMember holder, long index, SimulatedMember damaged) {
+        try {
+            return EntryTag.isReduced(holder.log.wal().tag(index))
+                    && holder.lastEntry().compareTo(damaged.lastEntry()) < 0;
+        } catch (WalException e) {
+            return false;
+        }
     }
 
     private static List<Long> termsFrom(SimulatedMember member, long index) {
