@@ -130,17 +130,21 @@ final class StorageCluster implements AutoCloseable {
     }
 
     List<StorageReport> scrub() {
-        return workAtEach(StorageServiceGrpc.getScrubMethod());
+        return workAtEach(StorageServiceGrpc.getScrubMethod(), running());
     }
 
     List<StorageReport> clean() {
-        return workAtEach(StorageServiceGrpc.getCleanMethod());
+        return clean(running());
     }
 
-    /** Starts work at all running members, and returns their reports when it is done. The freed bytes are those of this work. */
-    private List<StorageReport> workAtEach(MethodDescriptor<StorageRequest, StorageReport> work) {
+    List<StorageReport> clean(List<Integer> nodes) {
+        return workAtEach(StorageServiceGrpc.getCleanMethod(), nodes);
+    }
+
+    /** Starts work at these members, and returns their reports when it is done. The freed bytes are those of this work. */
+    private List<StorageReport> workAtEach(MethodDescriptor<StorageRequest, StorageReport> work, List<Integer> nodes) {
         Map<Integer, Long> freedBefore = new TreeMap<>();
-        running().forEach(n -> freedBefore.put(n, ask(n, work).getFreedBytes()));
+        nodes.forEach(n -> freedBefore.put(n, ask(n, work).getFreedBytes()));
         List<StorageReport> reports = new ArrayList<>();
         freedBefore.forEach((n, before) -> {
             StorageReport done = awaitPresent(

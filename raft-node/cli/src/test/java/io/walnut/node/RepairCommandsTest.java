@@ -2,6 +2,7 @@ package io.walnut.node;
 
 import static io.walnut.node.CommandResult.run;
 import static io.walnut.testing.Await.await;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,6 +11,7 @@ import io.walnut.cli.cluster.StorageCommand;
 import io.walnut.cli.output.ExitCode;
 import io.walnut.client.Gap;
 import io.walnut.client.ReadOptions;
+import io.walnut.client.Record;
 import io.walnut.client.WalnutException;
 import io.walnut.node.StorageCluster.Hash;
 import io.walnut.protocol.admin.v1.DamagedPlace;
@@ -111,7 +113,52 @@ class RepairCommandsTest extends WithFortyRecords {
                 .getPlaces(0)
                 .getFromIndex();
         cluster.stop(1, 2, 3);
+        truncate(index, 1, 2, 3);
         for (int n = 1; n <= 3; n++) {
+            Files.delete(cluster.group(n).resolve("promised"));
+        }
+        cluster.start(1, 2, 3);
+        assertThat(offsets(ReadOptions.from(0))).hasSize(30);
+    }
+
+    @Test
+    @Tag("slow")
+    void anEntryThatOnlyALaggingMemberHasInPartIsCutOffOnTheOthers() throws Exception {
+        cluster.walnut.createLog("b");
+        cluster.snapshot(); // begins a segment, of which the trim frees more than a third
+        for (int i = 0; i < 3; i++) {
+            cluster.append("b", i, 100_000);
+        }
+        cluster.walnut.append("b", Record.of(new byte[1_000]), Record.of("<b:4>".getBytes(UTF_8)));
+        cluster.walnut.trim("b", 4);
+        for (int i = 40; i < 48; i++) {
+            cluster.append(LOG, i, 60_000);
+        }
+        cluster.settle();
+        assertThat(cluster.clean(List.of(2)).getFirst().getFreedBytes()).isGreaterThan(200_000);
+        Hash ofN2 = cluster.hash();
+        cluster.stop(2);
+        cluster.append(LOG, 48, 10);
+        cluster.stop(1, 3);
+        cluster.record(1, "b", 4).flip();
+        cluster.record(3, "b", 4).flip();
+        cluster.start(1, 2, 3);
+        assertThat(run(cluster, StorageCommand.Scrub::new).exitCode()).isEqualTo(ExitCode.DAMAGED);
+        DamagedPlace place =
+                Objects.requireNonNull(storage().reports().get("n1")).getPlaces(0);
+        assertThat(place.getLog()).isEmpty();
+        assertThat(place.getLost()).isFalse();
+
+        cluster.stop(1, 2, 3);
+        truncate(place.getFromIndex(), 1, 3);
+        Files.delete(cluster.group(1).resolve("promised")); // without both files, n1 and n3 could elect each other
+        cluster.start(1, 2, 3);
+
+        cluster.assertHeals(ofN2);
+    }
+
+    private void truncate(long index, int... nodes) {
+        for (int n : nodes) {
             assertThat(Main.commandLine()
                             .execute(
                                     "wal",
@@ -121,10 +168,7 @@ class RepairCommandsTest extends WithFortyRecords {
                                     "" + index,
                                     "--yes"))
                     .isZero();
-            Files.delete(cluster.group(n).resolve("promised"));
         }
-        cluster.start(1, 2, 3);
-        assertThat(offsets(ReadOptions.from(0))).hasSize(30);
     }
 
     private ClusterStorage storage() {
