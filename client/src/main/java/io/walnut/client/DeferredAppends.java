@@ -72,9 +72,9 @@ final class DeferredAppends {
         return result;
     }
 
-    /** A callback can run in the thread that makes the space. It must not wait, so it may use as much again. */
+    /** A callback runs in a thread on which the switch depends. It must not wait, so it may use as much again. */
     private void awaitSpace(Deadline end) {
-        boolean mayWait = !Thread.currentThread().equals(thread);
+        boolean mayWait = !Thread.currentThread().equals(thread) && !Completions.isRunning();
         try {
             while (waitingBytes >= (mayWait ? MAX_BYTES : 2L * MAX_BYTES)) {
                 if (!mayWait || end.passed()) {

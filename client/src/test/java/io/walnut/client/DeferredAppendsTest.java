@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
 import org.junit.jupiter.api.Test;
 
 class DeferredAppendsTest {
@@ -43,6 +44,22 @@ class DeferredAppendsTest {
         released.complete(null);
         deferred.awaitEarlier();
         assertThat(passedOn).containsExactly("first", "large");
+    }
+
+    @Test
+    void aCallbackDoesNotHoldUpTheAppendsInFlight() {
+        var unused = fill();
+        var completions = new Completions(new ReentrantLock());
+        completions.add(() -> {
+            var chained = add("chained", 1, Duration.ZERO);
+            assertThat(chained).isNotDone();
+        });
+
+        completions.run();
+
+        released.complete(null);
+        deferred.awaitEarlier();
+        assertThat(passedOn).containsExactly("first", "large", "chained");
     }
 
     @Test
