@@ -192,7 +192,8 @@ final class BatchSender {
 
     private void judge(ModelRecord record, WrittenRecord before, int sequenceBefore) {
         // errors.md: after an undelete, "A sequence from before is refused." The transaction can then only abort.
-        boolean refused = transactionalId != null
+        // upgrades.md: before version 6, the first records to a new name "fail with POLICY_VIOLATION".
+        boolean refused = (transactionalId != null || scene.model.returns.wasRenamedInVersion5(record.log))
                 && scene.model.returns.mayRefuseAppend(
                         record.log.name, producer.producerId(), producer.epoch(), sequenceBefore);
         // kafka.md: such a client "must begin a new epoch when it gives up a batch". Bug: kafka-batch-overtakes.
@@ -203,6 +204,14 @@ final class BatchSender {
                         || !scene.model.promises.copies(before).isEmpty(),
                 "no batch overtakes an earlier one",
                 () -> record + " precedes " + before);
+        if (refused && before != null && scene.model.promises.copies(before).isEmpty()) {
+            scene.model.promises.whenAppended(
+                    before,
+                    late -> check(
+                            !late.log.equals(record.log) || reusedIn.contains(late.log.name),
+                            "no batch overtakes an earlier one",
+                            () -> record + " precedes " + late));
+        }
         // exceptions.md: a Kafka producer can store a batch twice "after the log has forgotten it".
         // Bug: kafka-retry-stored-again.
         for (ModelRecord copy : scene.model.promises.copies(record.payload)) {

@@ -54,6 +54,11 @@ public final class ModelReturns {
         return !log.name.equals(log.nameAt(version5Index));
     }
 
+    /** Returns whether a log got its present name while the state could not let its producers begin again. */
+    public boolean wasRenamedInVersion5(ModelLog log) {
+        return !log.renames().isEmpty() && log.renames().last() <= version5Index;
+    }
+
     boolean precedesSwitch(long appendedMs) {
         return appendedMs <= switchMs;
     }
