@@ -390,7 +390,7 @@ final class ShareConsumer {
             Collection<Lock> locks = held.values().stream()
                     .filter(lock -> lock.record.log.exists() && lock.record.log.namedIndex <= asked.index)
                     .toList();
-            // A release is all or nothing in each partition.
+            // A release is all or nothing for the adjacent records of one fetch.
             check(
                     !undisturbed
                             || !locks.stream().allMatch(lock -> isUndisturbedSince(lock.asked) && lock.record.isLive())

@@ -1,5 +1,6 @@
 package io.walnut.node.kafka.group;
 
+import com.google.common.collect.Lists;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeMap;
 import com.google.common.collect.TreeRangeMap;
@@ -233,24 +234,46 @@ final class ShareSession implements ConnectionAttachment.Attached {
     /** Releases all jobs, and waits for that. If it fails, their locks expire. */
     void release() {
         forgetExpired();
+        // One proposal for each log, because a deleted log refuses its part, and a partition may have had several logs.
+        Map<Long, List<Settlement>> byLog = held.values().stream()
+                .flatMap(locks -> locks.asMapOfRanges().entrySet().stream())
+                .map(jobs -> settlement(jobs, Outcome.RELEASE, "the consumer has gone"))
+                .collect(Collectors.groupingBy(Settlement::logId, TreeMap::new, Collectors.toList()));
+        release(List.copyOf(byLog.values()));
+        held.clear();
+    }
+
+    /** One lost lock fails a whole proposal, so its halves are then tried on their own. */
+    private void release(List<List<Settlement>> parts) {
+        List<List<Settlement>> halves = new ArrayList<>();
         try {
             List<JobOperations.Proposal> proposals = new ArrayList<>();
-            // One proposal for each log, because a deleted log refuses its part, and a partition may have had several
-            // logs.
-            Map<Long, List<Settlement>> byLog = held.values().stream()
-                    .flatMap(locks -> locks.asMapOfRanges().entrySet().stream())
-                    .map(jobs -> settlement(jobs, Outcome.RELEASE, "the consumer has gone"))
-                    .collect(Collectors.groupingBy(Settlement::logId, TreeMap::new, Collectors.toList()));
-            for (List<Settlement> settlements : byLog.values()) {
+            for (List<Settlement> settlements : parts) {
                 proposals.add(service.jobs().propose(call, settlements));
             }
-            for (JobOperations.Proposal proposal : proposals) {
-                proposal.await();
+            for (int i = 0; i < parts.size(); i++) {
+                if (hasLostALock(proposals.get(i)) && parts.get(i).size() > 1) {
+                    halves.addAll(Lists.partition(parts.get(i), (parts.get(i).size() + 1) / 2));
+                }
             }
         } catch (ServiceException e) {
             LOG.debug("cannot release the records of a share session: {}", e.getMessage());
         }
-        held.clear();
+        if (!halves.isEmpty()) {
+            release(halves);
+        }
+    }
+
+    private static boolean hasLostALock(JobOperations.Proposal proposal) throws ServiceException {
+        try {
+            proposal.await();
+            return false;
+        } catch (ServiceException e) {
+            if (e.code() != ServiceException.Code.LOCK_LOST) {
+                throw e;
+            }
+            return true;
+        }
     }
 
     /** Keeps the locks, because a release would count the attempt. The next leader takes them back; see {@link ShareTakes}. */

@@ -6,6 +6,7 @@ import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.client.ClusterMembers;
 import io.walnut.client.OffsetSelector;
 import io.walnut.client.Record;
 import io.walnut.node.kafka.KafkaCluster;
@@ -96,6 +97,30 @@ class ShareGroupsTest {
             await("the node has served both requests", () -> connections() < connections);
 
             assertThat(member.fetch(30_000)).containsExactly(new Acquired(0, 0, 1));
+        }
+    }
+
+    @Test
+    void lostLockDoesNotKeepTheOtherRecordsOfAClosedSession() throws Exception {
+        createTopic(admin, "lost", 1);
+        int leader = cluster.leader();
+        try (var member = member("lost", 1)) {
+            assertThat(member.fetch(0)).isEmpty();
+            try (var gone = member("lost", 1)) {
+                append("lost/0");
+                assertThat(gone.fetch(30_000)).containsExactly(new Acquired(0, 0, 1));
+                gone.keep();
+                for (int next : List.of(leader % 3 + 1, leader)) { // a new term takes the lock back
+                    var _ = new ClusterMembers(cluster.walnut()).transferLeader("n" + next);
+                    await("the new leader", () -> cluster.leader() == next);
+                }
+                assertThat(member.fetch(45_000)).containsExactly(new Acquired(0, 0, 1));
+                member.keep();
+                append("lost/0");
+                assertThat(gone.fetch(30_000)).containsExactly(new Acquired(0, 1, 1));
+            }
+
+            assertThat(member.fetch(20_000)).containsExactly(new Acquired(0, 1, 2)); // the lock lasts 30 s
         }
     }
 

@@ -74,6 +74,11 @@ final class ShareMember implements AutoCloseable {
         return new ShareFetchRequest(data, (short) 1);
     }
 
+    /** Makes the next request keep the records of the last fetch. */
+    void keep() {
+        held.clear();
+    }
+
     List<Acquired> fetch(int waitMs) throws IOException {
         ShareFetchResponse response = connection.call(request(waitMs), ShareFetchResponse.class);
         assertThat(GroupRequests.errorOf(response)).isEqualTo(Errors.NONE);
