@@ -264,15 +264,13 @@ final class ShareSession implements ConnectionAttachment.Attached {
         }
     }
 
-    private static boolean hasLostALock(JobOperations.Proposal proposal) throws ServiceException {
+    private static boolean hasLostALock(JobOperations.Proposal proposal) {
         try {
             proposal.await();
             return false;
         } catch (ServiceException e) {
-            if (e.code() != ServiceException.Code.LOCK_LOST) {
-                throw e;
-            }
-            return true;
+            LOG.debug("cannot release some records of a share session: {}", e.getMessage());
+            return e.code() == ServiceException.Code.LOCK_LOST;
         }
     }
 
