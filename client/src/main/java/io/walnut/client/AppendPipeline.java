@@ -4,6 +4,7 @@ import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.ErrorDetail;
 import io.walnut.protocol.v1.ProducerStamp;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
@@ -224,6 +225,16 @@ final class AppendPipeline implements AppendCall.Listener {
         return pending.isEmpty();
     }
 
+    /** Returns the batches whose outcome is still open. */
+    List<PendingBatch> pending() {
+        lock.lock();
+        try {
+            return pending.all();
+        } finally {
+            lock.unlock();
+        }
+    }
+
     /** Returns the failure that has stopped this pipeline, or null. */
     @Nullable
     WalnutException failure() {
@@ -347,7 +358,7 @@ final class AppendPipeline implements AppendCall.Listener {
     }
 
     private void sendUnsent() {
-        if (pausing || !pending.hasUnsent()) {
+        if (pausing || !pending.hasSendable()) {
             return;
         }
         String target = stream == null ? retries.target() : stream.endpoint();

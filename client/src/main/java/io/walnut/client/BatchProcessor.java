@@ -118,13 +118,18 @@ final class BatchProcessor {
             } catch (WalnutException.KeyMismatch e) {
                 // Another writer came first, which is not the fault of a record.
                 if (e.mayHaveBeenApplied()
-                        || conflicts == MAX_CONFLICTS
+                        || conflicts >= MAX_CONFLICTS
                         || stopped.await(
                                 ThreadLocalRandom.current().nextLong(1L << conflicts), TimeUnit.MILLISECONDS)) {
                     throw e;
                 }
                 continue;
-            } catch (WalnutException | WorkerResults.NotJoinable e) {
+            } catch (WorkerResults.NotJoinable e) {
+                if (e.isTransient && conflicts < MAX_CONFLICTS) {
+                    continue;
+                }
+                return refused(e, records.size());
+            } catch (WalnutException e) {
                 return refused(e, records.size());
             }
             if (++commitsAtLimit == COMMITS_BEFORE_GROWTH) {

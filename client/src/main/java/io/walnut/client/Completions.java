@@ -5,9 +5,6 @@ import java.util.concurrent.locks.ReentrantLock;
 
 /** Completes futures in order, by one thread at a time, and never with the lock held. Thread-safe. */
 final class Completions {
-    /** How many actions the current thread is inside of. */
-    private static final ThreadLocal<int[]> DEPTH = ThreadLocal.withInitial(() -> new int[1]);
-
     private final ReentrantLock lock;
 
     // Guarded by the lock.
@@ -21,11 +18,6 @@ final class Completions {
 
     Completions(ReentrantLock lock) {
         this.lock = lock;
-    }
-
-    /** Returns whether the current thread is completing a future. Later appends cannot end until it returns. */
-    static boolean isRunning() {
-        return DEPTH.get()[0] > 0;
     }
 
     /** Adds an action. Must be called with the lock held; after releasing it, the caller must call {@link #run}. */
@@ -49,12 +41,9 @@ final class Completions {
             } finally {
                 lock.unlock();
             }
-            int[] depth = DEPTH.get();
-            depth[0]++;
             try {
                 next.run();
             } finally {
-                depth[0]--;
                 lock.lock();
                 try {
                     running = false;

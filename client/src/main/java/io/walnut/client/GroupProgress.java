@@ -78,11 +78,11 @@ final class GroupProgress {
     private TopicBoundaries fetchedSince(long nanos, String log) {
         lock.lock();
         try {
-            Fetched known = latest.get(topicOf(log));
+            Fetched known = latest.get(LogNames.parent(log));
             if (known == null || known.beganNanos - nanos <= 0) {
                 int sizeBefore = known == null ? 0 : known.boundaries.size();
                 known = new Fetched(System.nanoTime(), TopicBoundaries.fetch(cluster, log, group, null));
-                latest.put(topicOf(log), known);
+                latest.put(LogNames.parent(log), known);
                 if (known.boundaries.size() != sizeBefore && readsWholeTopicOf(log)) {
                     onResize.accept(known.boundaries.size());
                 }
@@ -111,11 +111,7 @@ final class GroupProgress {
     }
 
     boolean readsWholeTopicOf(String log) {
-        return names.contains(topicOf(log));
-    }
-
-    private static String topicOf(String log) {
-        return log.substring(0, Math.max(0, log.lastIndexOf('/')));
+        return names.contains(LogNames.parent(log));
     }
 
     private WalnutException stalled(String log, FindBoundariesResponse.Partition behind) {

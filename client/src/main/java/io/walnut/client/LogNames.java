@@ -46,4 +46,9 @@ final class LogNames {
         }
         return name;
     }
+
+    /** Returns the name before the last slash, or an empty one. For a partition, that is its topic. */
+    static String parent(String log) {
+        return log.substring(0, Math.max(0, log.lastIndexOf('/')));
+    }
 }

@@ -32,6 +32,12 @@ final class OpenPipelines {
     /** The pipelines of single appends, by log, so that the calls of all threads share one stream and one producer. */
     private final ConcurrentMap<String, AppendPipeline> shared = new ConcurrentHashMap<>();
 
+    /** A batch that they hold back is sent with the next {@link #tick}. */
+    final PartitionSwitches switches = new PartitionSwitches(topic -> shared.values().stream()
+            .filter(pipeline -> LogNames.parent(pipeline.log()).equals(topic))
+            .flatMap(pipeline -> pipeline.pending().stream())
+            .toList());
+
     private final Set<AppendPipeline> ofAppenders = ConcurrentHashMap.newKeySet();
 
     /**
@@ -55,11 +61,14 @@ final class OpenPipelines {
     /** Like the overload above. The request gets the fields of {@code route}. */
     PendingBatch append(String log, EncodedBatch records, AppendCondition condition, @Nullable AppendRequest route) {
         PendingBatch batch = new PendingBatch(records, condition, cluster.newDeadline());
+        int routedBy = route == null ? 0 : route.getRoutedBy();
         batch.route = route;
+        batch.earlier = switches.before(log, routedBy);
         batch.resolver = AppendAttempts.resolver(cluster, log, batch.left);
         batch.trace(cluster.tracer(), log, false);
         try {
             submit(log, batch);
+            switches.submitted(log, routedBy, batch);
             return batch;
         } catch (RuntimeException | Error e) {
             batch.future.completeExceptionally(e); // ends its span

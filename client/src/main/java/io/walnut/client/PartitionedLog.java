@@ -6,7 +6,6 @@ import io.walnut.protocol.v1.CreatePartitionsResponse;
 import io.walnut.protocol.v1.DeletePartitionsRequest;
 import io.walnut.protocol.v1.DeletePartitionsResponse;
 import io.walnut.protocol.v1.LogServiceGrpc;
-import io.walnut.protocol.v1.StoredBatch;
 import io.walnut.protocol.v1.WebHookRules;
 import java.time.Duration;
 import java.util.Collections;
@@ -134,8 +133,11 @@ public final class PartitionedLog {
     /** Returns the partition of a key, for reads and for appends with conditions. */
     public Log partition(byte[] key) {
         List<String> logs = logs();
-        routing.switchTo(logs.size());
-        return walnut.log(logs.get(partitionOf(key, logs.size())));
+        String log = logs.get(partitionOf(key, logs.size()));
+        if (!log.equals(name)) { // an append there must not overtake those that went by another number
+            CompletableFuture<?> unused = walnut.pipelines.switches.before(log, logs.size());
+        }
+        return walnut.log(log);
     }
 
     /** Appends a record to the partition of its key, like {@link Walnut#append(String, Record...)}. Records without a key take turns. */
@@ -198,20 +200,7 @@ public final class PartitionedLog {
      * until the delete is stored.
      */
     public CompletableFuture<Appended> appendAsync(Record record) {
-        List<TopicRouting.Part> parts = routing.splitAtOnce(record);
-        if (parts != null) {
-            return sendAsync(record, parts);
-        }
-        // A copy, because the caller may change its arrays when this method returns.
-        StoredBatch encoded =
-                StoredBatch.newBuilder().setBatch(BatchEncoder.encode(record)).build();
-        return routing.deferred.add(encoded.getSerializedSize(), walnut.cluster.newDeadline(), () -> {
-            Record copy = BatchCodec.decode(name, encoded).get(0).record();
-            return sendAsync(copy, routing.split(AppendCondition.NONE, List.of(copy), true));
-        });
-    }
-
-    private CompletableFuture<Appended> sendAsync(Record record, List<TopicRouting.Part> parts) {
+        List<TopicRouting.Part> parts = routing.split(AppendCondition.NONE, List.of(record), true);
         if (parts.size() > 1) {
             try {
                 return CompletableFuture.completedFuture(send(parts).get(0));
@@ -226,7 +215,7 @@ public final class PartitionedLog {
                 BatchEncoder.encode(record),
                 AppendCondition.NONE,
                 parts.get(0).route());
-        routing.noteInFlight(parts.get(0), batch);
+        routing.noteInFlight(batch);
         return batch.future;
     }
 

@@ -22,6 +22,9 @@ final class PendingBatch {
     @Nullable
     AppendRequest route;
 
+    /** Neither this batch nor one behind it is sent until this is done; see {@link PartitionSwitches}. Set before the batch is submitted. */
+    CompletableFuture<?> earlier = PartitionSwitches.NOTHING;
+
     final Deadline deadline;
     final CompletableFuture<Appended> future = new CompletableFuture<>();
 

@@ -181,8 +181,9 @@ final class PendingBatches {
         return !unsent.isEmpty() && unsent.element().ambiguous;
     }
 
-    boolean hasUnsent() {
-        return !unsent.isEmpty();
+    /** Returns whether there is an unsent batch that need not wait for other logs. */
+    boolean hasSendable() {
+        return !unsent.isEmpty() && unsent.element().earlier.isDone();
     }
 
     boolean hasInFlight() {
@@ -196,7 +197,7 @@ final class PendingBatches {
     /** Returns the next unsent batch, which is in flight from now on, or null if there is none. */
     @Nullable
     PendingBatch nextToSend() {
-        PendingBatch next = unsent.poll();
+        PendingBatch next = hasSendable() ? unsent.remove() : null;
         if (next != null) {
             next.sentAtNanos = next.deadline.clock().nanoTime();
             inFlight.add(next);

@@ -177,6 +177,8 @@ final class RunningJob {
             }
         } else if (failure instanceof WalnutException e && !Failures.isCausedByResults(e)) {
             postpone(DeadLetter.describe(e));
+        } else if (failure instanceof WorkerResults.NotJoinable e && e.isTransient) {
+            postpone(DeadLetter.describe(e));
         } else {
             release(DeadLetter.describe(failure));
         }

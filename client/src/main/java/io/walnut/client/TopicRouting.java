@@ -19,8 +19,9 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -42,9 +43,8 @@ final class TopicRouting {
      *
      * @param copies how many of the records are copies of deletes
      * @param scope if not null, the copies come after the other records, and the keys and the writer epoch apply to the whole topic
-     * @param partitions the number by which the records were routed
      */
-    record Part(LogAppend append, int copies, @Nullable TopicPart scope, int partitions) {
+    record Part(LogAppend append, int copies, @Nullable TopicPart scope) {
         boolean hasOwnRecords() {
             return copies < append.records().size();
         }
@@ -69,26 +69,15 @@ final class TopicRouting {
     private final String name;
     private final TopicCalls calls;
     private final AtomicInteger turn;
-    final DeferredAppends deferred;
     private volatile @Nullable Cached cached;
 
-    /** The last asynchronous append to each partition, until it has ended. */
-    private final Map<String, PendingBatch> inFlight = new ConcurrentHashMap<>();
-
-    /** The number of partitions by which keys were last routed, or 0. Guarded by this. */
-    private int routedBy;
-
-    /** How often records have been routed by another number than those before them. Guarded by this. */
-    private long switches;
-
-    /** For how many of these switches the appends in flight have been awaited. */
-    private final AtomicLong settled = new AtomicLong();
+    /** The asynchronous appends that have not left their pipelines. */
+    private final Set<PendingBatch> inFlight = ConcurrentHashMap.newKeySet();
 
     TopicRouting(ClusterAccess cluster, String name, TopicCalls calls) {
         this.cluster = cluster;
         this.name = name;
         this.calls = calls;
-        this.deferred = new DeferredAppends(name);
         this.turn = new AtomicInteger(cluster.clock().random().nextInt());
     }
 
@@ -145,57 +134,32 @@ final class TopicRouting {
         return loaded;
     }
 
-    void noteInFlight(Part part, PendingBatch batch) {
-        String log = part.append.log();
-        inFlight.put(log, batch);
-        noteSent(part.partitions);
-        CompletableFuture<?> unused = batch.future.whenComplete((appended, failure) -> inFlight.remove(log, batch));
-    }
-
-    /** Waits until the asynchronous appends so far have ended. Their failures belong to their callers. */
-    void awaitInFlight() {
-        for (var each : List.copyOf(inFlight.entrySet())) {
-            try {
-                Appended unused = each.getValue().await(each.getKey());
-            } catch (WalnutException e) {
-                if (Thread.currentThread().isInterrupted()) {
-                    throw ClientErrors.interrupted("append to topic '" + name + "'", false, null);
-                }
-            }
-        }
+    void noteInFlight(PendingBatch batch) {
+        inFlight.add(batch);
+        CompletableFuture<?> unused = batch.left.whenComplete((stamp, failure) -> inFlight.remove(batch));
     }
 
     /**
-     * Groups records by partition, with the partition of the first record first. Records keep their order, and those without a key stay together.
+     * Waits until the asynchronous appends so far have ended. Their failures belong to their callers.
      *
-     * @param scoped whether the caller sends {@link Part#request}
+     * @throws WalnutException.Overloaded if one is still in flight at the deadline
      */
-    List<Part> split(AppendCondition condition, List<Record> records, boolean scoped) {
-        deferred.awaitEarlier();
-        List<Part> parts = route(condition, records, scoped);
-        if (hasKey(records)) {
-            switchTo(parts.get(0).partitions);
+    void awaitInFlight() {
+        if (inFlight.isEmpty()) {
+            return;
         }
-        return parts;
-    }
-
-    /** Routes one asynchronous append. Returns null if it would have to wait for earlier ones, because the number of partitions has changed. */
-    @Nullable
-    List<Part> splitAtOnce(Record record) {
-        if (!deferred.isEmpty()) {
-            return null;
-        }
-        List<Part> parts = route(AppendCondition.NONE, List.of(record), true);
-        long due = record.key().isPresent() ? routeBy(parts.get(0).partitions) : 0;
-        return due > settled.get() ? null : parts;
-    }
-
-    /** If keys were routed by another number before, waits for the appends in flight, so that the next record of a key cannot overtake them. */
-    void switchTo(int partitions) {
-        long due = routeBy(partitions);
-        if (due > settled.get()) {
-            awaitInFlight();
-            settled.accumulateAndGet(due, Math::max);
+        var ended = new CountDownLatch(1);
+        CompletableFuture<?> unused = CompletableFuture.allOf(
+                        inFlight.stream().map(batch -> batch.left).toArray(CompletableFuture<?>[]::new))
+                .thenRun(ended::countDown);
+        try {
+            long nanos = cluster.newDeadline().remainingNanos();
+            if (cluster.clock().await(nanos, left -> ended.await(left, TimeUnit.NANOSECONDS) ? ended : null) == null) {
+                throw ClientErrors.overloaded(
+                        "topic '" + name + "': earlier appends were still in flight at the deadline");
+            }
+        } catch (InterruptedException e) {
+            throw ClientErrors.interrupted("append to topic '" + name + "'", false, e);
         }
     }
 
@@ -208,18 +172,12 @@ final class TopicRouting {
         return false;
     }
 
-    private synchronized long routeBy(int partitions) {
-        switches += routedBy == 0 || routedBy == partitions ? 0 : 1;
-        routedBy = partitions;
-        return switches;
-    }
-
-    /** Another thread may have switched to a new number since these records were routed. */
-    private synchronized void noteSent(int partitions) {
-        switches += routedBy == 0 || routedBy == partitions ? 0 : 1;
-    }
-
-    private List<Part> route(AppendCondition condition, List<Record> records, boolean scoped) {
+    /**
+     * Groups records by partition, with the partition of the first record first. Records keep their order, and those without a key stay together.
+     *
+     * @param scoped whether the caller sends {@link Part#request}
+     */
+    List<Part> split(AppendCondition condition, List<Record> records, boolean scoped) {
         Cached known = known();
         if (condition.endOffset() != AppendCondition.ANYWHERE
                 && known.logs.size() > 1
@@ -311,8 +269,7 @@ final class TopicRouting {
             parts.add(new Part(
                     new LogAppend(log.getKey(), log.getKey().equals(conditional) ? condition : withoutKey, own),
                     copied.size(),
-                    scope,
-                    partitions));
+                    scope));
         }
         return parts;
     }

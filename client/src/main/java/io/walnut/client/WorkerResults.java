@@ -12,8 +12,12 @@ final class WorkerResults {
     static final class NotJoinable extends Exception {
         private static final long serialVersionUID = 1L;
 
-        NotJoinable(String message) {
+        /** Whether the topic is the reason, so that another call of the handler will do. */
+        final boolean isTransient;
+
+        NotJoinable(String message, boolean isTransient) {
             super(message);
+            this.isTransient = isTransient;
         }
     }
 
@@ -28,7 +32,7 @@ final class WorkerResults {
     static List<LogAppend> join(List<LogAppend> results, int inputs) throws NotJoinable {
         record Batch(AppendCondition condition, List<Record> records) {}
         Map<String, Batch> batches = new LinkedHashMap<>();
-        Map<String, Integer> routedBy = routedBy(results, inputs);
+        Map<String, Integer> routedBy = routedBy(results);
         for (LogAppend append : results) {
             if (append.records().isEmpty()) {
                 continue;
@@ -42,7 +46,8 @@ final class WorkerResults {
             } else {
                 throw new NotJoinable(
                         "the handler returned appends to log '" + append.log()
-                                + "' that each need their own condition; expected one condition for each log and record: put the results into one append");
+                                + "' that each need their own condition; expected one condition for each log and record: put the results into one append",
+                        false);
             }
         }
         List<LogAppend> joined = new ArrayList<>();
@@ -57,20 +62,21 @@ final class WorkerResults {
 
     /**
      * Returns the number of partitions by which the results were routed, by log. The partitions of one atomic append have no order, so the
-     * results of several records are joined only if they agree on the number.
+     * results for a topic are joined only if they agree on the number.
      */
-    private static Map<String, Integer> routedBy(List<LogAppend> results, int inputs) throws NotJoinable {
+    private static Map<String, Integer> routedBy(List<LogAppend> results) throws NotJoinable {
         Map<String, Integer> byLog = new HashMap<>();
         Map<String, Integer> byTopic = new HashMap<>();
         for (LogAppend append : results) {
             int partitions = RoutedRecords.routedBy(append);
             if (partitions > 0) {
-                String topic = append.log().substring(0, append.log().lastIndexOf('/'));
-                if (byTopic.computeIfAbsent(topic, unused -> partitions) != partitions && inputs > 1) {
+                String topic = LogNames.parent(append.log());
+                if (byTopic.computeIfAbsent(topic, unused -> partitions) != partitions) {
                     throw new NotJoinable(
-                            "topic '" + topic + "' has changed its size between two calls of split in the handler");
+                            "topic '" + topic + "' has changed its size between two calls of split in the handler",
+                            true);
                 }
-                byLog.putIfAbsent(append.log(), partitions);
+                byLog.put(append.log(), partitions);
             }
         }
         return byLog;

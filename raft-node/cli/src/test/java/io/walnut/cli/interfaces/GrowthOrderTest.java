@@ -7,10 +7,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.walnut.client.AppendCondition;
 import io.walnut.client.Appended;
+import io.walnut.client.JobQueue;
 import io.walnut.client.LogAppend;
 import io.walnut.client.LogSettings;
 import io.walnut.client.OffsetSelector;
 import io.walnut.client.PartitionedLog;
+import io.walnut.client.QueueSettings;
 import io.walnut.client.ReadOptions;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
@@ -36,6 +38,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -312,6 +315,50 @@ class GrowthOrderTest {
         });
         found.get(20, TimeUnit.SECONDS);
         assertThat(producer.logs()).hasSize(3);
+    }
+
+    @Test
+    void aClientKeepsItsOrderHoweverItNamesTheTopic() {
+        List<PartitionedLog> ways = List.of(create("ways", 2), walnut.partitioned("ways"));
+        List<CompletableFuture<Appended>> sent = new ArrayList<>();
+        for (int value = 0; value < 1200; value++) {
+            if (value % 200 == 100) {
+                walnut.partitioned("ways").grow(3 + value / 200);
+            }
+            if (value % 97 == 0) {
+                var _ = walnut.append("ways", record("k0", value));
+            } else {
+                sent.add(ways.get(value % 7 == 0 ? 1 : 0).appendAsync(record("k0", value)));
+            }
+        }
+        sent.forEach(CompletableFuture::join);
+        assertThat(readAll(walnut.partitioned("ways"))).hasSize(1200).isSorted();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aHandlerThatSplitsOnBothSidesOfAGrowthIsCalledAgainWithoutAFailure(boolean asJob) throws Exception {
+        String name = "twice-" + asJob;
+        PartitionedLog topic = create(name, 2);
+        walnut.createLog(name + "-in");
+        var _ = walnut.append(name + "-in", record("any", 0));
+        Supplier<List<LogAppend>> handler = () -> {
+            List<LogAppend> results = new ArrayList<>(topic.split(List.of(record("k0", 1))));
+            topic.grow(3);
+            results.addAll(topic.split(List.of(record("k0", 2))));
+            return results;
+        };
+        JobQueue queue = walnut.queue(name + "-in", "jobs");
+        var _ = queue.create(QueueSettings.DEFAULTS.withMaxAttempts(1), OffsetSelector.START);
+
+        try (AutoCloseable _ = asJob
+                ? queue.consumer(_ -> handler.get()).start()
+                : walnut.worker("copy", name + "-in").start((_, _) -> handler.get())) {
+            await("the results", () -> readAll(topic).size() == 2);
+        }
+        assertThat(readAll(
+                        topic.read(Map.of(topic.partition("k0".getBytes(UTF_8)).name(), 0L))))
+                .containsExactly(1, 2);
     }
 
     @Test
