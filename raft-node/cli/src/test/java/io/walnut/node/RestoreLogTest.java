@@ -44,6 +44,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -537,6 +538,29 @@ class RestoreLogTest {
             assertThat(walnut.partitioned(topic).get(key)).as(topic).isPresent();
         }
         assertThat(restore(1, "events/0", "events-one-by-one/0")).contains("in the same millisecond");
+    }
+
+    /** Concurrent atomic appends get an entry each, and often the same time. */
+    @Test
+    void aDeleteStaysBehindAValueOfTheSameMillisecond() throws Exception {
+        walnut.partitioned("ties").create(2, LogSettings.KEEP_ALL.withCompactByKey(true));
+        List<byte[]> keys =
+                IntStream.range(0, 200).mapToObj(key -> new byte[] {(byte) key}).toList();
+        keys.stream()
+                .flatMap(key -> Stream.of(
+                        LogAppend.to("ties/0", Record.of(key, key)), LogAppend.to("ties/1", Record.delete(key))))
+                .map(append -> walnut.appendAllAsync(List.of(append)))
+                .toList()
+                .forEach(CompletableFuture::join);
+        backUp();
+        restore(0, "ties", "ties-copy");
+
+        assertThat(keys.stream()
+                        .map(key -> walnut.get("ties-copy", key).isPresent())
+                        .toList())
+                .isEqualTo(keys.stream()
+                        .map(key -> walnut.get("ties", key).isPresent())
+                        .toList());
     }
 
     @Test

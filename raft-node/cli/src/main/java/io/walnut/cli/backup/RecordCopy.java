@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Copies the records of a {@link WholeRestore}, so that each part of their {@link WriteOrder} compares in the copy as it does in the source.
  * Batches keep their times, and are sent in the order of their entries and slots, which also needs each segment only once. A delete can yield to
- * the values of its entry, so an entry with such a pair stays one entry. For one thread.
+ * the values of its entry, so an entry with such a pair stays one entry, and one with deletes joins no earlier one. For one thread.
  */
 final class RecordCopy {
     private static final int LOCATED = 256;
@@ -199,24 +199,38 @@ final class RecordCopy {
     }
 
     private void endEntry() throws IOException {
-        if (hasYieldingDelete()) {
+        Deletes deletes = findDeletes();
+        if (deletes == Deletes.YIELDING) {
             send(entry, ++entries);
         } else {
+            // The node may join the batches without a number, and a delete would then yield to the value of an earlier
+            // entry.
+            long number = deletes == Deletes.NONE ? 0 : ++entries;
             for (Piece piece : entry) {
-                send(List.of(piece), order == Order.BY_ENTRIES ? ++entries : 0);
+                send(List.of(piece), order == Order.BY_ENTRIES ? ++entries : number);
             }
         }
         entry.clear();
     }
 
-    /** Returns whether a delete of the entry yields to a record of its key in another partition. */
-    private boolean hasYieldingDelete() {
+    /** The deletes that an entry has appended to compacted logs. */
+    private enum Deletes {
+        NONE,
+        SOME,
+        /** One yields to a record of its key in another partition. */
+        YIELDING
+    }
+
+    private Deletes findDeletes() {
         SetMultimap<ByteBuffer, Long> yielding = HashMultimap.create();
         SetMultimap<ByteBuffer, Long> others = HashMultimap.create();
         try {
-            for (Piece piece : entry.size() > 1 ? entry : List.<Piece>of()) {
+            for (Piece piece : entry) {
                 long id = piece.log.source.id();
                 boolean compacted = backup.state().keys().wasCompactedAt(id, piece.fromOffset);
+                if (!compacted && entry.size() == 1) {
+                    return Deletes.NONE;
+                }
                 for (BatchView record = new BatchView().over(piece.run.bytes().duplicate()); record.next(); ) {
                     ByteBuffer key = record.key();
                     if (key != null) {
@@ -225,10 +239,11 @@ final class RecordCopy {
                 }
             }
         } catch (MalformedRecordException e) {
-            return true; // keeping the entry whole is never wrong
+            return Deletes.YIELDING; // keeping the entry whole is never wrong
         }
-        return yielding.entries().stream()
+        boolean yields = yielding.entries().stream()
                 .anyMatch(delete -> others.get(delete.getKey()).stream().anyMatch(id -> !id.equals(delete.getValue())));
+        return yields ? Deletes.YIELDING : yielding.isEmpty() ? Deletes.NONE : Deletes.SOME;
     }
 
     private void send(List<Piece> pieces, long entryNumber) throws IOException {
