@@ -217,7 +217,7 @@ public final class Administration implements Activity {
                 (node, call) -> node.service().logs().trim(call, log.name(), log.id(), offset));
     }
 
-    /** partitions.md: "A large trim can fail with `Unavailable` meanwhile, and continues when it is repeated." Bug: partition-cannot-be-trimmed. */
+    /** partitions.md: "A trim of many or archived records can fail with `Unavailable` meanwhile, and continues when it is repeated." Bug: partition-cannot-be-trimmed. */
     private Reasons removal(String name, long beforeOffset) {
         return scene.reasons()
                 .may(
@@ -225,7 +225,10 @@ public final class Administration implements Activity {
                         name,
                         log -> log.findsKeys()
                                 && scene.model.topics.isDeclared(log)
-                                && Math.min(beforeOffset, log.end) - log.start > 100);
+                                && (Math.min(beforeOffset, log.end) - log.start > 100
+                                        || log.live()
+                                                .anyMatch(record ->
+                                                        record.offset < beforeOffset && record.isArchived())));
     }
 
     private void compact(RandomGenerator random, String name) throws Exception {
