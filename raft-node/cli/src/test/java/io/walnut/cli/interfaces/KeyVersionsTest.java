@@ -549,6 +549,17 @@ class KeyVersionsTest {
     }
 
     @Test
+    void anAppendThroughTheCommonNameDoesNotLandBehindAGap() {
+        IntStream.range(0, 3).forEach(number -> walnut.createLog("gap/" + number));
+        PartitionedLog outdated = walnut.partitioned("gap");
+        assertThat(outdated.partition("k0".getBytes(UTF_8)).name()).isEqualTo("gap/2");
+        walnut.delete("gap/1");
+
+        assertThatThrownBy(() -> outdated.append(put("k0", "hidden"))).isInstanceOf(WalnutException.LogNotFound.class);
+        assertThat(walnut.describe("gap/2").endOffset()).isZero();
+    }
+
+    @Test
     void aChangeOfTheSettingsKeepsTheOrderWithinAnAppend() {
         String home = "switched/" + HOME;
         String other = "switched/" + (1 - HOME);

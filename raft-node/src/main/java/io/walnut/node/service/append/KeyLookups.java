@@ -81,6 +81,9 @@ public final class KeyLookups {
             throws ServiceException {
         NewBatch.Keys keys = batch.keys();
         NewBatch.TopicPart part = keys.topic();
+        if ((part != null || batch.routedBy() > 0) && !batch.hasKeys()) { // the leader has just routed those with keys
+            requireNoGapBefore(log);
+        }
         KnownTopic topic = part == null ? null : topicOf(call, batch);
         int routedBy = replica.stateVersion() >= StateVersion.BOUNDARIES ? batch.routedBy() : 0;
         if (!batch.hasKeys() && !policy.findsKeys() && topic == null && routedBy == 0) {
@@ -114,6 +117,19 @@ public final class KeyLookups {
                 policy.findsKeys() ? homeSize(log, records) : 0,
                 seen.isEmpty() ? null : compare(call, log, seen),
                 routedBy);
+    }
+
+    /** A client's list of partitions can have a numbered log that readers of the common name no longer reach. */
+    private void requireNoGapBefore(LogInfo log) throws ServiceException {
+        if (LogName.partitionNumber(log.name()) > 0
+                && replica.topics().areStored()
+                && replica.topics().of(log.name()).isEmpty()
+                && replica.find(LogName.parent(log.name())).isEmpty()) {
+            throw ServiceException.of(
+                    ServiceException.Code.LOG_NOT_FOUND,
+                    "log '" + log.name() + "' is no longer a partition of '" + LogName.parent(log.name())
+                            + "', because a log with a lower number is missing; try again when the client has loaded the partitions again");
+        }
     }
 
     /** Throws if a batch was refused for a reason that the state cannot name: the key of a version, or an ambiguous offset. */
