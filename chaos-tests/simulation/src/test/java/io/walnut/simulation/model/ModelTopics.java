@@ -284,8 +284,23 @@ public final class ModelTopics {
                 && older.payload.key() != null
                 && older.payload.key().equals(newer.payload.key())
                 && Stream.of(older, newer).allMatch(record -> ordered.contains(record.payload) && !record.redundant)
+                && Stream.of(older, newer).noneMatch(this::isDeliveredTwice)
                 && isDeclared(older.log)
                 && declaredIndex(older.log) < older.appendedIndex;
+    }
+
+    /**
+     * The copy of a delete is delivered if a writer has put a value into another partition. partitions.md: "If producers disagree on the
+     * partition of a key, the last record of it that you read may not be its newest." Bug: outdated-append-gets-no-boundaries.
+     */
+    private boolean isDeliveredTwice(ModelRecord record) {
+        return record.payload.value() == null
+                && partitionsWith(record.log).stream()
+                        .filter(other -> !other.equals(record.log))
+                        .flatMap(other -> other.records.values().stream())
+                        .anyMatch(copy -> copy.appendedIndex == record.appendedIndex
+                                && copy.payload.equals(record.payload)
+                                && !copy.redundant);
     }
 
     private static long lowestEpoch(List<ModelLog> partitions) {
