@@ -3,6 +3,7 @@ package io.walnut.simulation.model;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import com.google.common.collect.Maps;
+import io.walnut.node.keys.KeyPartitions;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
@@ -11,6 +12,7 @@ import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
@@ -284,7 +286,7 @@ public final class ModelTopics {
                 && older.payload.key() != null
                 && older.payload.key().equals(newer.payload.key())
                 && Stream.of(older, newer).allMatch(record -> ordered.contains(record.payload) && !record.redundant)
-                && Stream.of(older, newer).noneMatch(this::isDeliveredTwice)
+                && Stream.of(older, newer).noneMatch(this::isDeliveredCopy)
                 && isDeclared(older.log)
                 && declaredIndex(older.log) < older.appendedIndex;
     }
@@ -293,8 +295,15 @@ public final class ModelTopics {
      * The copy of a delete is delivered if a writer has put a value into another partition. partitions.md: "If producers disagree on the
      * partition of a key, the last record of it that you read may not be its newest." Bug: outdated-append-gets-no-boundaries.
      */
-    private boolean isDeliveredTwice(ModelRecord record) {
+    private boolean isDeliveredCopy(ModelRecord record) {
+        long size = model.allLogs().stream()
+                .filter(log -> log.existsAt(record.appendedIndex)
+                        && parent(log.nameAt(record.appendedIndex))
+                                .equals(parent(record.log.nameAt(record.appendedIndex))))
+                .count();
         return record.payload.value() == null
+                && !record.log.name.endsWith(
+                        "/" + KeyPartitions.home(StandardCharsets.UTF_8.encode(record.payload.key()), (int) size))
                 && partitionsWith(record.log).stream()
                         .filter(other -> !other.equals(record.log))
                         .flatMap(other -> other.records.values().stream())
