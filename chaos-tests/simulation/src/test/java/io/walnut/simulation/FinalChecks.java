@@ -55,6 +55,7 @@ final class FinalChecks {
             "RetentionScheduler.unstoredHolds",
             // Data that belongs to no log, or to an internal one.
             "AccessTable",
+            "FormerNames.ends",
             "IdempotencyKeys",
             "Rewinds.steps",
             "LogsById.pages",

@@ -548,6 +548,7 @@ public final class Model {
     }
 
     private void delete(ModelLog log) {
+        deletions.leavesItsName(log);
         log.live().forEach(record -> record.remove(ModelRecord.Removal.DELETED, index));
         log.deletedIndex = index;
         log.purgedIndex = index;

@@ -5,7 +5,9 @@ import static io.walnut.node.simulation.BrokenRule.check;
 import com.google.common.collect.Range;
 import io.walnut.wal.logs.RecoverableLog;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -27,6 +29,14 @@ public final class ModelDeletions {
     /** By the id of the log, or of partition 0. */
     private final NavigableMap<Long, Deleted> byId = new TreeMap<>();
 
+    private final List<Departure> departures = new ArrayList<>();
+
+    private record Departure(ModelLog log, String name, long end) {
+        boolean hadName(String any) {
+            return name.equals(any) || name.replaceFirst("/\\d+$", "").equals(any);
+        }
+    }
+
     /** Says whether the leader may make a deletion final so many milliseconds after it. */
     public interface PurgeRule {
         boolean test(long ageMs, boolean hasArchived, long deletedIndex);
@@ -46,9 +56,12 @@ public final class ModelDeletions {
 
     /**
      * keys.md: an offset is refused if a deleted log "of the same name has another value or event of the key at that offset, or has removed or archived
-     * the record there". Bug: any-namesake-refuses-an-offset.
+     * the record there", and once that log is gone "at each offset that it has reached". Bugs: any-namesake-refuses-an-offset, former-name-refuses-any-offset.
      */
     public boolean makeAmbiguous(String name, String key, long offset, long sinceIndex) {
+        if (offset >= 0 && departures.stream().anyMatch(left -> left.hadName(name) && offset < left.end)) {
+            return true;
+        }
         return offset >= 0
                 && model.allLogs().stream()
                         .filter(log -> offset < log.end)
@@ -62,10 +75,20 @@ public final class ModelDeletions {
                                 || (key.equals(record.payload.key()) && record.payload.value() != null));
     }
 
-    /** Returns whether a log has been deleted and kept for as long as another one has had its name. */
-    public boolean isKeptBeside(ModelLog deleted, ModelLog successor) {
+    /** Returns whether the cluster must know that a log has had the name of another one. upgrades.md: it forgets those that went before version 6. */
+    public boolean isKnownBeside(ModelLog earlier, ModelLog successor) {
         return LongStream.rangeClosed(successor.namedIndex, model.index())
-                .allMatch(index -> isKeptAs(deleted, successor.name, index));
+                        .allMatch(index -> isKeptAs(earlier, successor.name, index))
+                || (!earlier.equals(successor)
+                        && departures.stream()
+                                .anyMatch(left -> left.log.equals(earlier) && left.hadName(successor.name)));
+    }
+
+    /** Call this before a log is purged, deleted for good, or undeleted under another name. */
+    void leavesItsName(ModelLog log) {
+        if (model.version() >= StateVersion.KEY_VERSIONS) {
+            departures.add(new Departure(log, log.name, log.end));
+        }
     }
 
     private static boolean isKeptAs(ModelLog log, String name, long index) {
@@ -120,6 +143,7 @@ public final class ModelDeletions {
             log.namedIndex = model.index();
             log.recoverable = false;
             if (!undelete.name().equals(deleted.name)) {
+                leavesItsName(log);
                 log.producers.renamed();
                 log.rename(model.index(), undelete.name() + log.name.substring(deleted.name.length()));
             }
@@ -153,6 +177,7 @@ public final class ModelDeletions {
                         () -> logs.getFirst().name + " is purged after " + ageMs + " ms");
                 for (ModelLog log : logs) {
                     log.live().forEach(record -> record.remove(ModelRecord.Removal.DELETED, model.index()));
+                    leavesItsName(log);
                     log.recoverable = false;
                     log.purgedIndex = model.index();
                 }

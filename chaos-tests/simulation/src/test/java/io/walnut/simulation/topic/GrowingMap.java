@@ -118,7 +118,7 @@ public final class GrowingMap implements Activity {
         for (int left = 1 + random.nextInt(4); left > 0 && isMap(); left--) {
             TopicWriter writer = Scene.pick(random, writers);
             String key = Scene.pick(random, KEYS);
-            switch (random.nextInt(27)) {
+            switch (random.nextInt(29)) {
                 case 0, 1, 2, 3, 4 ->
                     write(random, writer, mayAddId(random, writer, Append.of(newRecords(random), topic.epoch())));
                 case 5, 6 -> repeat(random, writer);
@@ -131,6 +131,7 @@ public final class GrowingMap implements Activity {
                 case 22, 23, 24 -> accounts.change(random, user);
                 case 25 -> accounts.createAfterTrim(random, user, TOPIC);
                 case 26 -> repeatAfterDeletion(random, writer);
+                case 27, 28 -> trimAcrossGrowth(random, key);
                 case 12 -> putElsewhere(random, key);
                 case 13, 14 -> writeAcrossGrowth(random, key);
                 case 15 -> appendWithVagueCondition(random, writer, key);
@@ -362,6 +363,25 @@ public final class GrowingMap implements Activity {
                                 ? KEYS.stream().map(this::put).toList()
                                 : List.of(record(key, null, BatchWriter.FOR_EVER)),
                         topic.epoch()));
+        reader.startRead(random);
+    }
+
+    /** Leaves two values of a key in its former partition, and trims the record that has replaced them. */
+    private void trimAcrossGrowth(RandomGenerator random, String key) throws InterruptedException {
+        write(random, writers.getLast(), Append.of(List.of(put(key), put(key)), topic.epoch()));
+        grow(random, user);
+        WrittenRecord newest = random.nextBoolean() ? put(key) : record(key, null, BatchWriter.FOR_EVER);
+        write(random, writers.getLast(), Append.of(List.of(newest), topic.epoch()));
+        for (ModelRecord record : List.copyOf(model.promises.copies(newest))) {
+            if (!record.redundant) {
+                var home = TopicName.of(record.log.name);
+                user.say("trims " + record.log.name);
+                var _ = Reply.call(user, 1, (node, call) -> {
+                    node.service().topics().trim(call, home, new OffsetSpec.Last(0));
+                    return true;
+                });
+            }
+        }
         reader.startRead(random);
     }
 
@@ -637,7 +657,7 @@ public final class GrowingMap implements Activity {
                 .filter(each -> each.payload.equals(seen.record()))
                 .findAny()
                 .orElseThrow();
-        if (model.deletions.isKeptBeside(record.log, newest.log)) {
+        if (model.deletions.isKnownBeside(record.log, newest.log)) {
             return false;
         }
         if (namesLog) {

@@ -166,7 +166,7 @@ public final class Recipes implements Activity {
                     .ifPresent(read -> model.promises.whenAppended(
                             next,
                             record -> check(
-                                    !model.deletions.isKeptBeside(read, record.log),
+                                    !model.deletions.isKnownBeside(read, record.log),
                                     "compare-and-set loses no update",
                                     () -> record + " has an offset from a deleted log")));
         }

@@ -388,11 +388,15 @@ class KeyVersionsTest {
 
         assertThatThrownBy(() -> again.append(AppendCondition.keyAt(KEY, 0), put("k", "stale")))
                 .isInstanceOf(WalnutException.Refused.class)
-                .hasMessageContainingAll("give the key's version", "walnut log purge " + name);
-        assertThat(holds(name, version(name, "k"))).isTrue();
+                .hasMessageContainingAll("the deleted log", "give the key's version");
 
-        ports.cli("", "log purge " + name);
-        again.append(AppendCondition.keyAt(KEY, 0), put("k", "next"));
+        ports.cli("", trimmed ? "log purge " + name : "log undelete " + name + " --as old-" + name);
+        assertThatThrownBy(() -> again.append(AppendCondition.keyAt(KEY, 0), put("k", "stale")))
+                .isInstanceOf(WalnutException.Refused.class)
+                .hasMessageContainingAll("an earlier log of that name", "give the key's version");
+
+        again.append(AppendCondition.keyUnchanged(walnut.getVersioned(name, KEY).version()), put("k", "next"));
+        again.append(AppendCondition.keyAt(KEY, 1), put("k", "beyond the end of the earlier log"));
     }
 
     @Test

@@ -15,13 +15,13 @@ import java.util.Objects;
 import java.util.stream.Stream;
 
 /**
- * Checks a condition that names the offset of a key, but not the id of its log. The caller may have seen that offset in a deleted log of the
+ * Checks a condition that names the offset of a key, but not the id of its log. The caller may have seen that offset in an earlier log of the
  * same name. See ADR 55. Thread-safe.
  */
 record DeletedNamesakes(LogReplica replica) {
     /**
      * Throws if a deleted log that is still kept may have had another value of a key at the offset of its newest record. Ignores the logs that
-     * the caller may not read: it cannot have seen them, and must not learn what they have.
+     * the caller may not read: it cannot have seen them, and must not learn what they have. Of the logs that are not kept, only the ends are known.
      *
      * @param name the log, partition or topic in which the caller says that it has seen the offset
      */
@@ -47,11 +47,14 @@ record DeletedNamesakes(LogReplica replica) {
                             + "', and may have had another value at that offset in the deleted log '" + log.name()
                             + "' (id "
                             + deleted.id()
-                            + "); " + TopicKeys.USE_A_VERSION
-                            + ". If nobody needs or remembers the deleted log, 'walnut log purge " + deleted.name()
-                            + "' removes it for good");
+                            + "); " + TopicKeys.USE_A_VERSION);
                 }
             }
+        }
+        // Last, because a purge can overtake the search.
+        if (offset < replica.keys().formerEnd(name)) {
+            throw ServiceException.refused("the key is at offset " + offset + " of '" + name
+                    + "', and may have had the same offset in an earlier log of that name; " + TopicKeys.USE_A_VERSION);
         }
     }
 

@@ -56,7 +56,8 @@ import org.jspecify.annotations.Nullable;
  *  | rewinds | files | layers | entries i32 | entry ...
  *  | from version 4: ids v | transactional id ... | packs | length v | {@code KeyState}
  *  | from version 5: access entries v | (key u16 + UTF-8 | value u16 + UTF-8) ...
- *  | from version 6: backup marks v | (location i64 | index i64 | fingerprint i64 | keep until i64) ... | crc32c u32 over all before
+ *  | from version 6: backup marks v | (location i64 | index i64 | fingerprint i64 | keep until i64) ...
+ *  | from version 7: former names v | (hash i64 | end offset v) ... | crc32c u32 over all before
  *
  *  rewinds   count i32 | (from i64 | to i64) ...
  *  files     end LSN i64 | count i32 | (from LSN i64 | to LSN i64 | id i64 | blocks i32 | batches i64 | dead i64) ...
@@ -187,7 +188,8 @@ public final class Image {
             PackTable.Saved packs,
             byte[] keys,
             SortedMap<String, String> access,
-            List<BackupMark> backups) {}
+            List<BackupMark> backups,
+            SortedMap<Long, Long> formerNames) {}
 
     /** @param log a copy without pending removals, or null if the log has been deleted */
     record Entry(long id, @Nullable LogState log) {}
@@ -262,6 +264,13 @@ public final class Image {
                 out.writeLong(mark.index());
                 out.writeLong(mark.fingerprint());
                 out.writeLong(mark.keepUntilMs());
+            }
+        }
+        if (version > StateVersion.KEY_VERSIONS) {
+            putVarint(out, tables.formerNames.size());
+            for (Map.Entry<Long, Long> name : tables.formerNames.entrySet()) {
+                out.writeLong(name.getKey());
+                putVarint(out, name.getValue());
             }
         }
         out.flush(); // the checksum only includes bytes that have left the buffer

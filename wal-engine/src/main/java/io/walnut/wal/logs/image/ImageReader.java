@@ -54,6 +54,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -85,6 +86,7 @@ public final class ImageReader {
             KeysTaker keys,
             Consumer<Map<String, String>> access,
             Consumer<BackupMark> backups,
+            BiConsumer<Long, Long> formerNames,
             Taker logs)
             throws IOException, MalformedException {
         ImageInput in = new ImageInput(source);
@@ -115,6 +117,9 @@ public final class ImageReader {
             }
             for (long left = version > StateVersion.BACKUP_MARKS ? in.varint() : 0; left != 0; left--) {
                 backups.accept(new BackupMark(in.i64(), in.i64(), in.i64(), in.i64()));
+            }
+            for (long left = version > StateVersion.KEY_VERSIONS ? in.varint() : 0; left != 0; left--) {
+                formerNames.accept(in.i64(), in.varint());
             }
             int computed = in.checksum();
             int stored = in.i32();

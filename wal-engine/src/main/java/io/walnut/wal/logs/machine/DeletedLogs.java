@@ -136,6 +136,9 @@ public final class DeletedLogs {
         return publishing
                 .refuse(first, undelete.name(), deletion.partitions(), false)
                 .orElseGet(() -> {
+                    if (!named(deletion, first).name().equals(undelete.name())) {
+                        byNumber(logsOf(deletion.id())).forEach(state.keys.formerNames::add);
+                    }
                     List<LogState> all = take(deletion);
                     all.forEach(log -> log.setDeletion(null));
                     Map<Setting, Long> changes = undelete.changes();
@@ -155,6 +158,7 @@ public final class DeletedLogs {
         for (long id : purge.ids()) {
             Deletion deletion = deletionOf(id);
             if (deletion != null && state.rewinds().visible(deletion.timestampMs()) <= purge.deletedUpToMs()) {
+                byNumber(logsOf(id)).forEach(state.keys.formerNames::add);
                 List<LogState> all = take(deletion);
                 result = LogStateMachine.done(all.getFirst());
                 all.forEach(state::discard);

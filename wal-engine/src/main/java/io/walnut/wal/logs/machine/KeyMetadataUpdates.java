@@ -39,6 +39,9 @@ record KeyMetadataUpdates(LogStateMachine state) {
     void configure(LogState log, Map<LogPolicy.Setting, Long> changes) {
         LogPolicy before = log.policy();
         LogPolicy after = before.with(changes);
+        if (before.findsKeys() && !after.findsKeys()) { // the metadata then shows that the log has had keys
+            endVersions(log);
+        }
         synchronized (log) {
             log.configure(changes);
             if (state.version() >= StateVersion.KEY_VERSIONS

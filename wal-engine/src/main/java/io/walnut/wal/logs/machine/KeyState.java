@@ -19,12 +19,14 @@ final class KeyState {
     final RecentKeyWrites writes = new RecentKeyWrites();
     final IdempotencyKeys idempotency;
     final KeyMetadataUpdates metadata;
+    final FormerNames formerNames;
     private final LogStateMachine state;
 
     KeyState(LogStateMachine state) {
         this.state = state;
         idempotency = new IdempotencyKeys(state);
         metadata = new KeyMetadataUpdates(state);
+        formerNames = new FormerNames(state);
     }
 
     /**

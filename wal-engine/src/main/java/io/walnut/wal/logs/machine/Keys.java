@@ -50,6 +50,11 @@ public final class Keys {
         return log == null ? KeyMetadata.NONE : log.keyMetadata();
     }
 
+    /** Returns the offset below which a client may know records of this log or topic name from a log that is no longer kept under it. */
+    public long formerEnd(String name) {
+        return state.keys.formerNames.end(name);
+    }
+
     /** Returns whether a log was compacted by key when it got the record at an offset. */
     public boolean wasCompactedAt(long logId, long offset) {
         LogState log = state.byId.get(logId);

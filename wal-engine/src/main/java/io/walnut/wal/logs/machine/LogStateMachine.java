@@ -613,6 +613,7 @@ public final class LogStateMachine {
 
     Result delete(LogState log) {
         Result result = done(log);
+        keys.formerNames.add(log);
         byName.remove(log);
         log.setTopic(TopicState.SINGLE);
         if (version >= StateVersion.DELETED_LOGS && !log.archived().isEmpty()) {
@@ -946,7 +947,12 @@ public final class LogStateMachine {
                 pinned.endLsn,
                 List.of());
         var tables = new Image.Tables(
-                transactions.all(), archive.save(), keys.encode(), access.startingWith(""), backups.all());
+                transactions.all(),
+                archive.save(),
+                keys.encode(),
+                access.startingWith(""),
+                backups.all(),
+                keys.formerNames.save());
         return images.capture(byId, header, pinned, batches().neededLsn(), tables);
     }
 
@@ -974,6 +980,7 @@ public final class LogStateMachine {
                 state.keys::restore,
                 state.access::change,
                 state.backups::add,
+                state.keys.formerNames::restore,
                 (id, log) -> {
                     inImage.add(id);
                     state.restore(log);
