@@ -66,8 +66,9 @@ final class LeasedLog {
     }
 
     private void follow() throws Exception {
-        ReadOptions rest = ReadOptions.from(processor.cursor()).asPartOfTopic(() -> progress.readsWholeTopicOf(name()));
-        try (LogReader tail = walnut.tail(name(), rest)) {
+        ReadOptions rest = ReadOptions.from(processor.cursor());
+        try (LogReader tail =
+                walnut.tail(name(), progress.readsWholeTopicOf(name()) ? rest.asPartOfTopic(() -> true) : rest)) {
             reader = tail;
             while (isWorking()) {
                 List<StoredRecord> records = new ArrayList<>();

@@ -30,8 +30,8 @@ public final class ReadOptions {
     final Set<Gap.Kind> skipped;
     final Consumer<Gap> onGap;
 
-    /** Asked only at a copy of a delete, which the reader skips if it gets the original from another partition. */
-    final BooleanSupplier readsWholeTopic;
+    /** Null for a reader of a single log. Asked only at a record that a consumer of the whole topic skips. */
+    private final @Nullable BooleanSupplier readsWholeTopic;
 
     private ReadOptions(
             long from,
@@ -41,7 +41,7 @@ public final class ReadOptions {
             RecordFilter filter,
             Set<Gap.Kind> skipped,
             Consumer<Gap> onGap,
-            BooleanSupplier readsWholeTopic) {
+            @Nullable BooleanSupplier readsWholeTopic) {
         this.from = from;
         this.maxRecords = maxRecords;
         this.endpoint = endpoint;
@@ -69,7 +69,7 @@ public final class ReadOptions {
                 RecordFilter.getDefaultInstance(),
                 EnumSet.of(Gap.Kind.COMPACTED),
                 gap -> {},
-                () -> false);
+                null);
     }
 
     /**
@@ -167,6 +167,14 @@ public final class ReadOptions {
     ReadOptions resumedAt(long offset, long delivered) {
         long left = maxRecords == Long.MAX_VALUE ? maxRecords : maxRecords - delivered;
         return new ReadOptions(offset, left, endpoint, freshness, filter, skipped, onGap, readsWholeTopic);
+    }
+
+    boolean isPartOfTopic() {
+        return readsWholeTopic != null;
+    }
+
+    boolean readsWholeTopic() {
+        return readsWholeTopic != null && readsWholeTopic.getAsBoolean();
     }
 
     ReadOptions asPartOfTopic(BooleanSupplier isWhole) {

@@ -7,6 +7,7 @@ import io.walnut.protocol.v1.RecordFilter;
 import io.walnut.protocol.v1.StoredBatch;
 import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
@@ -78,15 +79,20 @@ final class ReceivedRecords {
             stopAt = Math.max(message.getEndOffset(), stopAt == Long.MAX_VALUE ? next : stopAt);
         }
         Queue<CompactedRange> compacted = new ArrayDeque<>(message.getCompactedList());
+        BitSet superseded = BitSet.valueOf(message.getSuperseded().asReadOnlyByteBuffer());
+        int number = 0;
         for (StoredBatch batch : message.getBatchesList()) {
             advance(batch.getBaseOffset(), compacted, endpoint);
-            Set<Long> redundant = new HashSet<>();
-            List<StoredRecord> decoded = BatchCodec.decode(log, batch, redundant::add);
-            boolean skips = !redundant.isEmpty() && options.readsWholeTopic.getAsBoolean();
+            Set<Long> notOfTopic = new HashSet<>();
+            List<StoredRecord> decoded = BatchCodec.decode(log, batch, notOfTopic::add);
+            superseded.get(number, number + decoded.size()).stream()
+                    .forEach(ordinal -> notOfTopic.add(batch.getBaseOffset() + ordinal));
+            number += decoded.size();
+            boolean skips = !notOfTopic.isEmpty() && options.readsWholeTopic();
             for (StoredRecord record : decoded) {
                 if (record.offset() == next && !isComplete()) {
                     next++;
-                    if ((!filtered || matches(record)) && !(skips && redundant.contains(record.offset()))) {
+                    if ((!filtered || matches(record)) && !(skips && notOfTopic.contains(record.offset()))) {
                         records.add(record);
                         wanted--;
                     }

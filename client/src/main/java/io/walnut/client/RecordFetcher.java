@@ -327,6 +327,7 @@ final class RecordFetcher {
                 .setFromOffset(received.next())
                 .setFilter(options.filter)
                 .setAcceptsGaps(true)
+                .setWantsSuperseded(options.isPartOfTopic())
                 .setConsistency(consistency())
                 .setHeartbeatMs((int) heartbeatInterval.toMillis());
         return (wantsFreshness() ? request.setFreshness(options.freshness) : request).build();
@@ -339,6 +340,7 @@ final class RecordFetcher {
                 .setFromOffset(received.next())
                 .setFilter(options.filter)
                 .setAcceptsGaps(true)
+                .setWantsSuperseded(options.isPartOfTopic())
                 .setMaxRecords(received.wanted())
                 .setFreshness(options.freshness)
                 .setConsistency(consistency())

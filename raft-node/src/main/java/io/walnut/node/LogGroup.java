@@ -37,7 +37,6 @@ public final class LogGroup implements AutoCloseable {
             leader = parts.add(new GroupLeader(member, replica, config, resources.heapBytes, metrics));
             maintenance =
                     parts.add(new LogMaintenance(member, leader, replica.hiddenValues(), config, resources.heapBytes));
-            replica.trims().compactWith(maintenance.keyCompactor());
             parts.add(new CapacityWatch(member, leader, config));
             parts.add(tier.start(member, leader, replica.trims(), metrics, resources.groupDirectory));
         } catch (RuntimeException | Error e) {

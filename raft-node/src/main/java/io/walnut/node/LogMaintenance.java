@@ -3,7 +3,6 @@ package io.walnut.node;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.keys.IdempotencyLog;
-import io.walnut.node.keys.TopicTrims;
 import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.members.Member;
@@ -100,10 +99,6 @@ final class LogMaintenance implements AutoCloseable {
     /** Compacts a log by key, up to its current end. */
     CompletableFuture<?> compact(long logId) {
         return retention.compact(logId);
-    }
-
-    TopicTrims.KeyCompactor keyCompactor() {
-        return retention::compactKeys;
     }
 
     /** Returns the version that the state needs even if the upgrade is not finalized yet. */

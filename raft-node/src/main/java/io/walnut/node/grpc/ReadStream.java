@@ -1,5 +1,6 @@
 package io.walnut.node.grpc;
 
+import com.google.protobuf.ByteString;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.batch.RecordPage;
@@ -19,6 +20,7 @@ import io.walnut.protocol.v1.RecordFilter;
 import io.walnut.protocol.v1.TailRequest;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.BitSet;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -50,7 +52,8 @@ final class ReadStream implements ReadSink {
                     consistency(request.getConsistency()),
                     request.hasFreshness() ? freshness(request.getFreshness()) : null,
                     filter(request.getFilter()),
-                    request.getAcceptsGaps());
+                    request.getAcceptsGaps(),
+                    scope(request.getWantsSuperseded()));
             reads.read(call, spec, request.getMaxRecords(), request.getMaxBytes(), this);
         });
     }
@@ -66,7 +69,8 @@ final class ReadStream implements ReadSink {
                     consistency(request.getConsistency()),
                     request.hasFreshness() ? freshness(request.getFreshness()) : null,
                     filter(request.getFilter()),
-                    request.getAcceptsGaps());
+                    request.getAcceptsGaps(),
+                    scope(request.getWantsSuperseded()));
             reads.tail(call, spec, Integer.toUnsignedLong(request.getHeartbeatMs()), this);
         });
     }
@@ -103,6 +107,24 @@ final class ReadStream implements ReadSink {
         return new ReadSpec.MinFreshness(freshness.getToken(), freshness.getMaxStalenessMs());
     }
 
+    private static ReadSpec.Scope scope(boolean wantsSuperseded) {
+        return wantsSuperseded ? ReadSpec.Scope.PARTITION : ReadSpec.Scope.LOG;
+    }
+
+    /** Returns a bit for each record, because a list of offsets might not fit into the message. */
+    private static ByteString superseded(RecordPage page) {
+        var bits = new BitSet();
+        int first = 0;
+        for (RecordPage.Run run : page.runs()) {
+            OffsetRanges own = page.superseded().within(run.baseOffset(), run.baseOffset() + run.count());
+            for (int i = 0; i < own.size(); i++) {
+                bits.set(first + (int) (own.from(i) - run.baseOffset()), first + (int) (own.to(i) - run.baseOffset()));
+            }
+            first += run.count();
+        }
+        return ByteString.copyFrom(bits.toByteArray());
+    }
+
     private static @Nullable ReadFilter filter(RecordFilter filter) {
         if (filter.equals(RecordFilter.getDefaultInstance())) {
             return null;
@@ -134,6 +156,9 @@ final class ReadStream implements ReadSink {
         for (int i = 0; i < gaps.size(); i++) {
             message.addCompacted(
                     CompactedRange.newBuilder().setFromOffset(gaps.from(i)).setToOffset(gaps.to(i)));
+        }
+        if (page.superseded().size() > 0) {
+            message.setSuperseded(superseded(page));
         }
         client.onNext(new PageMessage(
                 page.runs(),

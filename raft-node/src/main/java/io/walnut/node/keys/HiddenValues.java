@@ -30,7 +30,6 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.TimeoutException;
-import java.util.function.ObjLongConsumer;
 import java.util.stream.IntStream;
 
 /**
@@ -93,7 +92,11 @@ public final class HiddenValues {
                         hiding.add(each.record.offset);
                     }
                 }
-                eachOlderValue(logId, search, byNewestOffset(search), (record, _) -> hiding.add(record.offset));
+                eachNewest(search.other, byNewestOffset(search), (own, offset, record) -> {
+                    if (hides(logId, own, search.other.id(), offset, record)) {
+                        hiding.add(own.offset);
+                    }
+                });
             } catch (TimeoutException | PageReader.UnreadableException | LogDeletedException e) {
                 search.sorted.forEach(each -> hiding.add(each.record.offset));
             }
@@ -102,7 +105,7 @@ public final class HiddenValues {
     }
 
     /**
-     * Returns the offsets of the values that the candidates hide, by the ids of their logs. Includes those of open transactions. In a log that
+     * Returns the offsets of the values and redundant copies that the candidates replace, by the ids of their logs. Includes those of open transactions. In a log that
      * keeps its history, the newest older record of a key counts, even if it is a delete or has successors there.
      *
      * @param candidates at most one for each key
@@ -119,14 +122,22 @@ public final class HiddenValues {
             long stable = state.transactions().stableOffset(otherId).orElse(search.other.endOffset());
             long _ = new RecordScan(pages, otherId).visit(stable, search.other.endOffset(), (offset, record, _) -> {
                 ByteBuffer key = record.key();
-                Candidate own = key == null || (record.deletes() && !history) ? null : byKey.get(key);
-                if (own != null && isAfter(logId, own, WriteOrder.of(pages, otherId, offset, !record.deletes()))) {
+                Candidate own = key == null ? null : byKey.get(key);
+                if (own != null
+                        && (replaces(logId, own, otherId, offset, record)
+                                || (history
+                                        && record.deletes()
+                                        && isAfter(logId, own, WriteOrder.of(pages, otherId, offset, false))))) {
                     offsets.add(offset);
                 }
                 return true;
             });
             NavigableMap<Long, Candidate> byOffset = byNewestOffsetDespiteLosses(search, byKey, stable);
-            eachOlderValue(logId, search, byOffset, (_, offset) -> offsets.add(offset));
+            eachNewest(search.other, byOffset, (own, offset, record) -> {
+                if (replaces(logId, own, otherId, offset, record)) {
+                    offsets.add(offset);
+                }
+            });
             if (history) {
                 addOlderRecords(
                         logId, search.other, Maps.filterKeys(byOffset, offset -> !offsets.contains(offset)), offsets);
@@ -136,55 +147,22 @@ public final class HiddenValues {
         return hidden;
     }
 
-    /**
-     * Returns the offsets of the {@linkplain BatchView#isRedundant redundant copies} for which the candidates speak, by the ids of their logs.
-     * Leaves out those that no older record of their key can precede.
-     *
-     * @param candidates at most one for each key
-     * @throws TimeoutException also while an open transaction hides such a copy
-     */
-    Map<Long, SortedSet<Long>> copiesOf(long logId, List<Candidate> candidates) throws IOException, TimeoutException {
-        LogStateMachine state = pages.state();
-        Map<Long, SortedSet<Long>> copies = new TreeMap<>();
-        Map<ByteBuffer, Candidate> byKey = new HashMap<>();
-        candidates.forEach(record -> byKey.put(record.key, record));
-        for (Search search : searches(state, logId, candidates)) {
-            LogInfo other = search.other;
-            long first = firstUncompactedCopy(other.id());
-            if (first >= other.endOffset()) {
-                continue;
-            }
-            long stable = state.transactions().stableOffset(other.id()).orElse(other.endOffset());
-            RecordScan.Visitor isNoCopy = (_, record, _) -> !record.isRedundant() || !byKey.containsKey(record.key());
-            if (new RecordScan(pages, other.id()).visit(stable, other.endOffset(), isNoCopy) < other.endOffset()) {
-                throw new TimeoutException("an open Kafka transaction in '" + other.name() + "' hides a delete");
-            }
-            var byOffset = byNewestOffsetDespiteLosses(search, byKey, stable).tailMap(first, true);
-            eachNewest(other, byOffset, (own, offset, record) -> {
-                if (speaksFor(logId, own, other.id(), offset, record)) {
-                    copies.computeIfAbsent(other.id(), _ -> new TreeSet<>()).add(offset);
-                }
-            });
-        }
-        return copies;
-    }
-
-    /** Returns the lowest offset at which a log can have a redundant copy that follows an older record of its key. */
-    long firstUncompactedCopy(long logId) {
-        LogStateMachine state = pages.state();
-        return state.batches()
-                .span(logId, 0, 0)
-                .filter(_ -> state.logs().policy(logId).compactByKey()
-                        && state.logs().boundaries(logId).last() > 0)
-                .map(span -> span.compaction().cleanOffset())
-                .orElse(Long.MAX_VALUE);
-    }
-
-    /** Returns whether a record is a redundant copy, and the candidate may be all that tells a reader that the values before it are gone. */
-    private boolean speaksFor(long logId, Candidate own, long otherId, long offset, BatchView record)
+    /** Returns whether a record is a value or a redundant copy, and older than the candidate. A copy is in the same entry as its original. */
+    private boolean replaces(long logId, Candidate own, long otherId, long offset, BatchView record)
             throws IOException {
-        return record.isRedundant()
-                && (!own.isValue || isAfter(logId, own, WriteOrder.of(pages, otherId, offset, false)));
+        return record.deletes()
+                ? record.isRedundant()
+                        && isAfter(
+                                logId,
+                                new Candidate(own.offset, own.key, true),
+                                WriteOrder.of(pages, otherId, offset, false))
+                : isAfter(logId, own, WriteOrder.of(pages, otherId, offset, true));
+    }
+
+    /** Returns whether the candidate may be all that tells a reader that a value is gone, or the values in front of a redundant copy. */
+    private boolean hides(long logId, Candidate own, long otherId, long offset, BatchView record) throws IOException {
+        return (!record.deletes() || own.outlastsCopies)
+                && ((record.isRedundant() && !own.isValue) || replaces(logId, own, otherId, offset, record));
     }
 
     /** Adds, for each candidate, the offset of the last record of its key that another partition got before it. */
@@ -248,20 +226,6 @@ public final class HiddenValues {
                         other.id() != logId && state.logs().policy(other.id()).findsKeys())
                 .map(other -> new Search(other, sorted))
                 .toList();
-    }
-
-    private void eachOlderValue(
-            long logId, Search search, NavigableMap<Long, Candidate> byOffset, ObjLongConsumer<Candidate> found)
-            throws IOException {
-        long otherId = search.other.id();
-
-        eachNewest(search.other, byOffset, (own, offset, record) -> {
-            if (record.deletes()
-                    ? own.outlastsCopies && speaksFor(logId, own, otherId, offset, record)
-                    : isAfter(logId, own, WriteOrder.of(pages, otherId, offset, true))) {
-                found.accept(own, offset);
-            }
-        });
     }
 
     private interface Comparison {

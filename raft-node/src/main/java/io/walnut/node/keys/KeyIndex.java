@@ -143,7 +143,7 @@ public final class KeyIndex implements AutoCloseable {
      * Returns the newest indexed offset of each key, or {@link KeyChecks#ABSENT}. The record there may be gone, or have another key with the
      * same hash. Quickest if the keys are sorted.
      */
-    long[] newestOffsets(long logId, List<KeyHash> keys, long deadlineNanos)
+    public long[] newestOffsets(long logId, List<KeyHash> keys, long deadlineNanos)
             throws IOException, TimeoutException, InterruptedException {
         do {
             LiveRecords live = LiveRecords.of(pages.state(), logId);

@@ -1,6 +1,5 @@
 package io.walnut.node.keys;
 
-import com.google.common.base.Throwables;
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.collect.Lists;
@@ -22,7 +21,6 @@ import io.walnut.wal.logs.machine.Keys;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.record.BatchView;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,11 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.SortedSet;
 import java.util.TreeMap;
-import java.util.TreeSet;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
@@ -44,8 +38,8 @@ import java.util.stream.IntStream;
  * Prepares the trims of the partitions of a topic whose keys are indexed. A trim can remove the newest record of a key while another partition has an
  * older value. That value must stay for Kafka's clients, so the leader first marks it as superseded, and gets no longer return it.
  *
- * <p>If the newest record in that partition is a {@linkplain BatchView#isRedundant redundant copy} of a delete, the readers of the topic would get
- * the older values and no delete. The leader therefore first compacts those values away.
+ * <p>The leader also marks the {@linkplain BatchView#isRedundant redundant copies} of the deletes that go. The consumers of the topic skip a marked
+ * record and the values in front of it.
  *
  * <p>A trim is given as the new start offset by the id of the log. Thread-safe.
  */
@@ -60,8 +54,6 @@ public final class TopicTrims {
     private final PageReader pages;
     private final HiddenValues hidden;
     private final Environment environment;
-    private volatile KeyCompactor compactor =
-            (_, _) -> CompletableFuture.failedFuture(new IOException("this node is starting"));
 
     /** The offset up to which the records of a log have been searched, so that a search that ran out of time can continue. */
     private final Cache<Searched, Long> searched =
@@ -75,19 +67,10 @@ public final class TopicTrims {
         void apply(Command command) throws E;
     }
 
-    /** Removes the older records of the keys that a compacted log deletes at some offsets. */
-    public interface KeyCompactor {
-        CompletableFuture<?> compactKeys(long logId, SortedSet<Long> deletes);
-    }
-
     public TopicTrims(PageReader pages, HiddenValues hidden, Environment environment) {
         this.pages = pages;
         this.hidden = hidden;
         this.environment = environment;
-    }
-
-    public void compactWith(KeyCompactor started) {
-        compactor = started;
     }
 
     /** Returns the topic of a log whose trims must be prepared. */
@@ -158,7 +141,7 @@ public final class TopicTrims {
             long reached = Objects.requireNonNullElse(searched.getIfPresent(progress), 0L);
             // The marks of a larger trim that has failed wait for that trim, so a smaller one needs its own.
             for (long next = reached > end ? 0 : reached; next < end; ) {
-                next = search(logId, next, end, applier, deadlineNanos);
+                next = search(logId, next, end, applier);
                 searched.put(progress, next);
                 if (next < end && environment.nanoTime() - deadlineNanos > 0) {
                     throw new TimeoutException("the search has reached offset " + next);
@@ -168,18 +151,10 @@ public final class TopicTrims {
     }
 
     /** Searches for as many keys as fit into the memory, and returns the offset at which to continue. */
-    private <E extends Exception> long search(long logId, long from, long to, Applier<E> applier, long deadlineNanos)
+    private <E extends Exception> long search(long logId, long from, long to, Applier<E> applier)
             throws IOException, TimeoutException, E {
         Map<ByteBuffer, HiddenValues.Candidate> newest = new HashMap<>();
         long[] bytes = {0};
-        // A deleted partition can come back with its own copies, after their originals have gone.
-        boolean takesAll = pages.state()
-                .logs()
-                .describe(logId)
-                .filter(log -> log.endOffset() == to)
-                .isPresent();
-        long firstCopy = takesAll ? hidden.firstUncompactedCopy(logId) : Long.MAX_VALUE;
-        SortedSet<Long> ownCopies = new TreeSet<>();
         long next = new RecordScan(pages, logId).skippingLosses().visit(from, to, (offset, record, _) -> {
             ByteBuffer key = record.key();
             if (key != null) {
@@ -189,17 +164,10 @@ public final class TopicTrims {
                 bytes[0] += key.remaining() + KEY_OVERHEAD_BYTES;
                 ByteBuffer copy = ByteBuffer.allocate(key.remaining()).put(key).flip();
                 newest.put(copy, new HiddenValues.Candidate(offset, copy, !record.deletes()));
-                if (record.isRedundant() && offset >= firstCopy) {
-                    ownCopies.add(offset);
-                }
             }
             return true;
         });
         List<HiddenValues.Candidate> candidates = List.copyOf(newest.values());
-        compactKeys(logId, ownCopies, deadlineNanos);
-        for (var other : hidden.copiesOf(logId, candidates).entrySet()) {
-            compactKeys(other.getKey(), other.getValue(), deadlineNanos);
-        }
         List<Long> partitionIds = topicOf(logId).stream()
                 .flatMap(topic -> IntStream.range(0, topic.partitions()).mapToObj(topic::partition))
                 .flatMap(name -> pages.state().logs().describe(name).stream())
@@ -223,23 +191,5 @@ public final class TopicTrims {
             }
         }
         return next;
-    }
-
-    private void compactKeys(long logId, SortedSet<Long> deletes, long deadlineNanos)
-            throws IOException, TimeoutException {
-        if (deletes.isEmpty()) {
-            return;
-        }
-        try {
-            Object _ = environment.get(compactor.compactKeys(logId, deletes), deadlineNanos - environment.nanoTime());
-        } catch (TimeoutException e) {
-            throw new TimeoutException("the values of deleted keys are still being removed");
-        } catch (ExecutionException e) {
-            throw new TimeoutException("the values of deleted keys are not removed yet ("
-                    + Throwables.getRootCause(e).getMessage() + ")");
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new InterruptedIOException("this node is stopping");
-        }
     }
 }

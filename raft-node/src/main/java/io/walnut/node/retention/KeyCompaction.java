@@ -4,7 +4,6 @@ import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
-import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.check.Threshold;
@@ -26,9 +25,7 @@ import java.util.ConcurrentModificationException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
-import java.util.SortedSet;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -144,11 +141,18 @@ final class KeyCompaction {
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
-        LogInfo log = begin().orElse(null);
-        if (log == null) {
+        Batches.Span span = pages.state().batches().span(logId, 0, 0).orElse(null);
+        if (span == null) {
             return;
         }
-        long records = end - log.startOffset() - before.removed().within(0, end).offsets();
+        knownGaps = span.compaction().removed();
+        stored = span.compaction().holds();
+        DeleteHolds known = stored.isEmpty() ? unstored.getOrDefault(logId, stored) : stored;
+        // A hold can be too long because the setting was lowered, or because a clock was ahead.
+        before = span.compaction().withHolds(known.remaining(nowMs, keptUntilMs(nowMs)));
+
+        long records =
+                end - span.log().startOffset() - before.removed().within(0, end).offsets();
         long clean = learnNewKeys(end);
         if (clean < end && hasSpaceToSort(records) && compactBySorting(end)) {
             return;
@@ -160,48 +164,6 @@ final class KeyCompaction {
             }
             clean = learnNewKeys(end);
         }
-    }
-
-    /** Removes only the older records of the keys that are deleted at some offsets, whatever the compaction lag. */
-    void removeBefore(SortedSet<Long> deletes) throws IOException {
-        if (begin().isEmpty()) {
-            throw new IOException("the log has been deleted");
-        }
-        roundEnd = deletes.getLast() + 1;
-        if (roundEnd <= before.cleanOffset()) {
-            return;
-        }
-        staleUntilMs = Compaction.NEVER;
-        long _ = scan.skippingLosses().visit(deletes.getFirst(), roundEnd, (offset, record, _) -> {
-            ByteBuffer key = record.key();
-            if (key != null && deletes.contains(offset)) {
-                newest.put(ByteBuffer.allocate(key.remaining()).put(key).flip(), offset);
-            }
-            return true;
-        });
-        long _ = scan.visit(0, roundEnd, (offset, record, _) -> {
-            if (newest.getOrDefault(record.key(), offset) > offset) {
-                drop(offset, false);
-            }
-            return true;
-        });
-        if (dead.size() > 0) {
-            submit();
-        }
-    }
-
-    /** Notes what earlier compactions have done, and returns the log. */
-    private Optional<LogInfo> begin() {
-        Batches.Span span = pages.state().batches().span(logId, 0, 0).orElse(null);
-        if (span == null) {
-            return Optional.empty();
-        }
-        knownGaps = span.compaction().removed();
-        stored = span.compaction().holds();
-        DeleteHolds known = stored.isEmpty() ? unstored.getOrDefault(logId, stored) : stored;
-        // A hold can be too long because the setting was lowered, or because a clock was ahead.
-        before = span.compaction().withHolds(known.remaining(nowMs, keptUntilMs(nowMs)));
-        return Optional.of(span.log());
     }
 
     /** Remembers the keys that follow the clean part of the log, and returns the offset at which the memory was full. */

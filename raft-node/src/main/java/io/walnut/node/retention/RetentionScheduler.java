@@ -1,10 +1,5 @@
 package io.walnut.node.retention;
 
-import com.google.common.cache.Cache;
-import com.google.common.cache.CacheBuilder;
-import com.google.common.hash.HashCode;
-import com.google.common.hash.Hasher;
-import com.google.common.hash.Hashing;
 import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.keys.TopicTrims;
 import io.walnut.node.read.LogDeletedException;
@@ -27,13 +22,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -66,11 +59,6 @@ public final class RetentionScheduler implements AutoCloseable {
     /** With more logs than this, the search for compaction deadlines is skipped in some rounds. */
     private static final int LOGS_PER_SEARCH = 100_000;
 
-    private static final int MAX_REMEMBERED = 10_000;
-
-    /** How many calls of {@link #compactKeys} can wait for the thread of compactions. */
-    private static final int MAX_KEY_COMPACTIONS = 16;
-
     private final Environment environment;
     private final PageReader pages;
     private final HiddenValues hidden;
@@ -89,12 +77,6 @@ public final class RetentionScheduler implements AutoCloseable {
 
     /** Compactions that were asked for and have not begun: at most one for each log. */
     private final Map<Long, CompletableFuture<?>> waiting = new ConcurrentHashMap<>();
-
-    /** The results of {@link #compactKeys}, so that a trim that has run out of time does not begin its compactions again. */
-    private final Cache<HashCode, Boolean> compactedKeys =
-            CacheBuilder.newBuilder().maximumSize(MAX_REMEMBERED).build();
-
-    private final Semaphore keyCompactions = new Semaphore(MAX_KEY_COMPACTIONS);
 
     // Used by the thread of compactions.
     private final Map<Long, DeleteHolds> unstoredHolds = new HashMap<>();
@@ -129,10 +111,6 @@ public final class RetentionScheduler implements AutoCloseable {
         this.pages = pages;
         this.hidden = hidden;
         this.trims = new TopicTrims(pages, hidden, environment);
-        trims.compactWith((logId, deletes) -> { // on the thread of compactions
-            compactKeysNow(logId, deletes);
-            return CompletableFuture.completedFuture(null);
-        });
         this.leads = leads;
         this.submit = submit;
         this.clock = clock;
@@ -326,58 +304,16 @@ public final class RetentionScheduler implements AutoCloseable {
                         compaction));
     }
 
-    /** See {@link TopicTrims.KeyCompactor}. Begins when the compactions in progress have ended. */
-    public CompletableFuture<?> compactKeys(long logId, SortedSet<Long> deletes) {
-        if (compactedKeys.getIfPresent(digest(logId, deletes)) != null) {
-            return CompletableFuture.completedFuture(null);
-        }
-        if (!keyCompactions.tryAcquire()) {
-            return CompletableFuture.failedFuture(new TimeoutException("other trims wait for compactions"));
-        }
-        return CompletableFuture.runAsync(
-                () -> {
-                    keyCompactions.release();
-                    compactKeysNow(logId, deletes);
-                },
-                compaction);
-    }
-
-    private void compactKeysNow(long logId, SortedSet<Long> deletes) {
-        HashCode digest = digest(logId, deletes);
-        try {
-            if (compactedKeys.getIfPresent(digest) == null) {
-                newCompaction(logId).removeBefore(deletes);
-                compactedKeys.put(digest, true);
-            }
-        } catch (IOException e) {
-            throw cannotCompact(logId, e);
-        }
-    }
-
-    private static HashCode digest(long logId, SortedSet<Long> offsets) {
-        Hasher hasher = Hashing.sha256().newHasher().putLong(logId);
-        offsets.forEach(hasher::putLong);
-        return hasher.hash();
-    }
-
-    private KeyCompaction newCompaction(long logId) {
-        long _ = tick();
-        return new KeyCompaction(pages, hidden::hiding, this::applyCompaction, bounds, logId, clock, unstoredHolds);
-    }
-
-    private static UncheckedIOException cannotCompact(long logId, IOException cause) {
-        return new UncheckedIOException(
-                "cannot compact the log with the id " + logId + ": " + cause.getMessage(), cause);
-    }
-
     private void compactNow(long logId, boolean scheduled) {
         try {
-            newCompaction(logId).run(scheduled);
+            long _ = tick();
+            new KeyCompaction(pages, hidden::hiding, this::applyCompaction, bounds, logId, clock, unstoredHolds)
+                    .run(scheduled);
         } catch (IOException e) {
             if (scheduled && e instanceof LogDeletedException) {
                 return;
             }
-            throw cannotCompact(logId, e);
+            throw new UncheckedIOException("cannot compact the log with the id " + logId + ": " + e.getMessage(), e);
         }
     }
 

@@ -224,7 +224,6 @@ public final class Model {
             judge(command, result);
             Command accepted = result instanceof Result.Rejected ? null : command;
             logs().forEach(log -> compare(log, accepted));
-            removals.requireNoValueOutlastsItsDelete();
             queues.compare();
             topics.compare();
             deletions.compare();
@@ -482,8 +481,13 @@ public final class Model {
             case Command.Purge purge -> deletions.purge(purge);
             case Command.Import _, Command.ImportState _, Command.ImportKeys _, Command.FinishRestore _ ->
                 throw new IllegalStateException("RestoredCopy gives these to a cluster of its own");
-            // KeyMap judges what gets return.
-            case Command.Supersede _ -> {}
+            // KeyMap judges what gets return, and TopicTables what readers get.
+            case Command.Supersede marks ->
+                log(marks.trimmedId())
+                        .records
+                        .headMap(marks.trimOffset())
+                        .values()
+                        .forEach(record -> record.removalBegun = true);
             // These must not change any record.
             case Command.SweepPacks _, Command.AdoptPacks _, Command.ChangePages _, Command.MarkBackup _ -> {}
             case Command.ForgetDeletedLogs _ -> logs.values().forEach(log -> log.hidden = false);

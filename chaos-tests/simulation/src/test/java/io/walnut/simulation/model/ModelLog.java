@@ -142,6 +142,11 @@ public final class ModelLog {
         return nameAt(sinceIndex).equals(any) || names.tailMap(sinceIndex).containsValue(any);
     }
 
+    /** Returns each name that it has had, without the number of a partition. */
+    Stream<String> commonNames() {
+        return names.values().stream().map(each -> each.replaceFirst("/\\d+$", ""));
+    }
+
     /** Returns the entries that have deleted it. */
     public Stream<Long> deletions() {
         return Stream.concat(

@@ -41,6 +41,9 @@ public final class ModelRecord {
     /** Whether it is a copy of a delete that a reader of its whole topic skips. */
     public boolean redundant;
 
+    /** Whether the leader has begun to remove it by a trim, or with its partition. */
+    boolean removalBegun;
+
     /** Whether an operator has accepted its loss. */
     public boolean lost;
 

@@ -50,6 +50,26 @@ public record ReadCheck(Model model, long entitled) {
         }
     }
 
+    /** For a reader that also reads the other partitions of the log's topic. */
+    public void pageOfTopic(
+            ModelLog log, long from, long to, SortedMap<Long, WrittenRecord> found, Predicate<ModelRecord> filter) {
+        var tables = new TopicTables(model);
+        page(
+                log,
+                from,
+                to,
+                found,
+                record -> filter.test(record)
+                        && !record.redundant
+                        && (found.containsKey(record.offset) || !tables.maySkip(record, entitled)));
+        found.keySet().stream()
+                .map(log.records::get)
+                .forEach(record -> check(
+                        !tables.mustSkip(record, entitled),
+                        "a reader of a topic gets no value of an absent key",
+                        record::toString));
+    }
+
     public void timestamp(ModelLog log, long offset, long timestampMs) {
         ModelRecord record = log.records.get(offset);
         check(

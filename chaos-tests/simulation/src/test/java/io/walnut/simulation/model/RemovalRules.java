@@ -12,7 +12,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 
 /** When the settings of a log allow the leader to remove a record or to seal the log. See docs/develop/log-settings.md. */
 record RemovalRules(Model model) {
@@ -148,51 +147,12 @@ record RemovalRules(Model model) {
                 && (model.version() < StateVersion.LAG_CHECKS || beganMs <= model.upgradedMs);
         long lagEndMs = record.appendedMs + (overtaken ? 0 : log.setting(Setting.MIN_COMPACTION_LAG_MS));
         return log.isCompacted()
-                && (model.mayHaveReached(lagEndMs, record.appendedIndex) || precedesACopy(record))
+                && model.mayHaveReached(lagEndMs, record.appendedIndex)
                 && (isSuperseded(record)
                         || model.mayHaveReached(record.expiresMs(), record.appendedIndex)
                         || (record.payload.value() == null
                                 && model.mayHaveReached(
                                         lagEndMs + log.settingOrDay(Setting.KEEP_DELETES_MS), record.appendedIndex)));
-    }
-
-    /** partitions.md: the leader "compacts away the values in front of that copy, whatever the compaction lag". Bug: trim-compacts-other-keys. */
-    private static boolean precedesACopy(ModelRecord record) {
-        return record.log.records.tailMap(record.offset, false).values().stream()
-                .anyMatch(later -> later.redundant && later.payload.key().equals(record.payload.key()));
-    }
-
-    /** Checks the deletes that the last entry has trimmed, or deleted with their partition. Their copies must have no values left. */
-    void requireNoValueOutlastsItsDelete() {
-        long index = model.index();
-        for (ModelLog log : model.logs()) {
-            log.live()
-                    .filter(copy -> copy.redundant && log.isCompacted() && model.topics.isDeclared(log))
-                    .filter(copy -> Math.max(log.alteredIndex, model.topics.redeclaredIndex(log)) < copy.appendedIndex)
-                    .filter(copy -> log.newest(copy.payload.key(), index).equals(Optional.of(copy)))
-                    .filter(copy -> model.allLogs().stream().anyMatch(other -> hasJustLostTheOriginal(other, copy)))
-                    .forEach(copy -> check(
-                            log.live()
-                                    .noneMatch(value -> value.offset < copy.offset
-                                            && copy.payload.key().equals(value.payload.key())
-                                            && value.payload.value() != null
-                                            && !value.lost),
-                            "a reader of a topic gets each delete",
-                            () -> "a value is left in front of " + copy));
-        }
-    }
-
-    private boolean hasJustLostTheOriginal(ModelLog log, ModelRecord copy) {
-        long index = model.index();
-        return log.alteredIndex < copy.appendedIndex
-                && log.name.replaceFirst("\\d+$", "").equals(copy.log.name.replaceFirst("\\d+$", ""))
-                && log.records.values().stream()
-                        .filter(record ->
-                                record.appendedIndex == copy.appendedIndex && !record.redundant && !record.lost)
-                        .filter(record -> copy.payload.key().equals(record.payload.key()))
-                        .anyMatch(record -> record.isLive()
-                                ? log.deletedIndex == index
-                                : record.removedIndex == index && record.removal != ModelRecord.Removal.COMPACTED);
     }
 
     private boolean isSuperseded(ModelRecord record) {

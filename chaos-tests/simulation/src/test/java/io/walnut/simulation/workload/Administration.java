@@ -6,12 +6,14 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.append.CursorUpdate;
 import io.walnut.node.service.append.ImportOperations;
 import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.simulation.model.ModelDeletions;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.model.TopicTables;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
@@ -536,8 +538,19 @@ public final class Administration implements Activity {
                             .thenComparing(each -> each.name)
                             .reversed())
                     .toList()) {
-                admin.call(removal(log.name, log.end).may(Code.LOG_NOT_FOUND, () -> !log.exists()), (node, call) -> {
-                    node.service().logs().delete(call, log.name, log.id, true);
+                if (!log.exists()) { // it went with its topic
+                    continue;
+                }
+                Reasons reasons = removal(log.name, log.end).may(Code.LOG_NOT_FOUND, () -> !log.exists());
+                admin.call(reasons, (node, call) -> {
+                    try {
+                        node.service().logs().delete(call, log.name, log.id, true);
+                    } catch (ServiceException e) {
+                        if (e.code() != Code.REFUSED || !TopicTables.hasUnreadDelete(log)) {
+                            throw e;
+                        }
+                        node.service().topics().deletePartitions(call, Scene.nameOf(log.name), Command.ANY_LOG);
+                    }
                     return null;
                 });
             }

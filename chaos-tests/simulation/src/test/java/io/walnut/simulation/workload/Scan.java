@@ -5,6 +5,7 @@ import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.read.ReadSink;
 import io.walnut.node.simulation.BrokenRule;
 import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.ModelRecord;
 import io.walnut.simulation.model.ReadCheck;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
@@ -77,12 +78,12 @@ public final class Scan implements ReadSink {
         }
         found.headMap(nextOffset).clear(); // clients skip the start of a batch
         ModelLog expected = check.model().log(described.id());
-        check.page(
-                expected,
-                nextOffset,
-                page.nextOffset(),
-                found,
-                record -> filter.test(record.payload) && !(wholeTopic && record.redundant));
+        Predicate<ModelRecord> wanted = record -> filter.test(record.payload);
+        if (wholeTopic) {
+            check.pageOfTopic(expected, nextOffset, page.nextOffset(), found, wanted);
+        } else {
+            check.page(expected, nextOffset, page.nextOffset(), found, wanted);
+        }
         for (RecordPage.Run run : page.runs()) {
             // A filter splits a batch into several runs.
             long batchOffset = expected.records.get(run.baseOffset()).batchOffset;

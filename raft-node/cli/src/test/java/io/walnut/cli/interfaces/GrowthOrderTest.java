@@ -3,6 +3,7 @@ package io.walnut.cli.interfaces;
 import static io.walnut.testing.Await.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.walnut.client.AppendCondition;
@@ -22,6 +23,8 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.client.Worker;
 import io.walnut.node.Members;
+import io.walnut.node.keys.KeyPartitions;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -54,6 +57,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Consumers get the records of a key in order although its topic changes size. Each value is the number of the round that wrote it. */
@@ -62,6 +66,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 class GrowthOrderTest {
     private static final int KEYS = 24;
     private static final Duration LONG = Duration.ofSeconds(60);
+    private static final byte[] MOVED = "k0".getBytes(UTF_8);
+    private static final LogSettings LAGGING =
+            LogSettings.KEEP_ALL.withCompactByKey(true).withMinCompactionLag(Duration.ofDays(1));
     private static final Duration LEASE = Duration.ofSeconds(1);
 
     private AllPorts ports;
@@ -653,34 +660,85 @@ class GrowthOrderTest {
                 .containsExactly(false, true);
     }
 
-    @ParameterizedTest
-    @ValueSource(strings = {"trim", "limit", "deletion"})
-    void theValuesOfAKeyGoBeforeItsDeleteDoes(String removal) throws Exception {
-        PartitionedLog topic = walnut.partitioned(removal);
-        var settings = LogSettings.KEEP_ALL.withCompactByKey(true).withMinCompactionLag(Duration.ofDays(1));
-        topic.create(2, settings);
-        byte[] key = "k0".getBytes(UTF_8);
-        String former = topic.partition(key).name();
-        var _ = walnut.append(former, record("k0", 0), record("other", 1), record("k0", 2), record("other", 3));
+    /** Writes the rounds 0 and 2 of the key k0 and the rounds 1 and 3 of another, and then moves k0 to the new partition 2. */
+    private PartitionedLog withMovedKey(String name) {
+        PartitionedLog topic = walnut.partitioned(name);
+        topic.create(2, LAGGING);
+        var _ = walnut.append(
+                topic.partition(MOVED).name(),
+                record("k0", 0),
+                record("other", 1),
+                record("k0", 2),
+                record("other", 3));
         topic.grow(3);
-        String home = topic.partition(key).name();
-        var _ = topic.append(Record.delete(key));
+        assertThat(topic.partition(MOVED).name()).isEqualTo(name + "/2");
+        return topic;
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "trim, true",
+        "limit, true",
+        "deletion, true",
+        "unindexed, true",
+        "indexed, true",
+        "trim, false",
+        "limit, false",
+        "deletion, false",
+        "indexed, false"
+    })
+    void consumersSkipTheValuesOfAKeyWhoseNewestRecordIsRemoved(String removal, boolean deletes) throws Exception {
+        String name = removal + "-" + deletes;
+        PartitionedLog topic = withMovedKey(name);
+        String home = name + "/2";
+        var _ = topic.append(deletes ? Record.delete(MOVED) : record("k0", 9));
         var _ = walnut.append(home, record("last", 4));
 
         switch (removal) {
             case "trim" -> walnut.trim(home, 1);
             case "limit" -> {
-                var _ = walnut.alter(home, settings.withMaxRecords(1));
-                await("the delete is gone", () -> walnut.describe(home).startOffset() == 1);
+                var _ = walnut.alter(home, LAGGING.withMaxRecords(1));
+                await("the record is gone", () -> walnut.describe(home).startOffset() == 1);
             }
-            default -> ports.cli("", "log rm " + home + " --force");
+            case "deletion" -> ports.cli("", "log rm " + home + " --force");
+            default -> {
+                var _ = walnut.alter(name, LogSettings.KEEP_ALL.withIndexKeys(removal.equals("indexed")));
+                var _ = walnut.trim(home, 1);
+                var _ = walnut.alter(name, LAGGING);
+            }
         }
 
-        assertThat(readAll(walnut.partitioned(removal)))
-                .isEqualTo(removal.equals("deletion") ? List.of(1, 3) : List.of(1, 3, 4));
+        List<Integer> expected = removal.equals("deletion") ? List.of(1, 3) : List.of(1, 3, 4);
+        assertThat(walnut.get(name, MOVED)).isEmpty();
+        assertThat(readAll(walnut.partitioned(name))).isEqualTo(expected);
+        assertThat(ports.rest("records/" + name).get("records"))
+                .map(record -> record.get("value").asInt())
+                .isEqualTo(expected);
+        List<Integer> handled = new CopyOnWriteArrayList<>();
+        try (Worker _ = walnut.worker("table", name).start(addTo(handled))) {
+            await("the worker has caught up", () -> handled.containsAll(expected));
+        }
+        assertThat(handled).isEqualTo(expected);
+        String former = name + "/" + KeyPartitions.home(ByteBuffer.wrap(MOVED), 2);
         assertThat(records(topic.read(Map.of(former, 0L)), Integer.MAX_VALUE))
-                .map(StoredRecord::isDelete)
-                .containsExactly(false, false, true);
+                .as("a reader of the partition gets all its records")
+                .hasSize(deletes ? 5 : 4);
+    }
+
+    @Test
+    void aPartitionStaysWhileAGroupHasYetToReadADeleteInIt() {
+        PartitionedLog topic = withMovedKey("unread");
+        var _ = topic.append(Record.delete(MOVED));
+        var _ = walnut.append("unread/2", record("last", 4));
+        topic.commitCursor("table", Map.of("unread/2", 0L));
+
+        assertThatThrownBy(() -> walnut.forceDelete("unread/2"))
+                .isInstanceOf(WalnutException.Refused.class)
+                .hasMessageContainingAll("group 'table' is at offset 0", "could miss deletes");
+
+        topic.commitCursor("table", Map.of("unread/2", 1L));
+        walnut.forceDelete("unread/2");
+        assertThat(walnut.partitioned("unread").logs()).hasSize(2);
     }
 
     private static Record record(String key, int round) {

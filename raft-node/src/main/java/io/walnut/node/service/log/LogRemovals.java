@@ -1,8 +1,10 @@
 package io.walnut.node.service.log;
 
 import com.google.common.base.Throwables;
+import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.read.LogDeletedException;
+import io.walnut.node.read.PageReader;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
@@ -14,9 +16,13 @@ import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.state.CursorState;
+import io.walnut.wal.record.BatchView;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -27,6 +33,8 @@ import java.util.stream.IntStream;
 
 /** Submits trims and deletions, after marking the values that they would uncover in a compacted topic. Used at the leader. Thread-safe. */
 record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
+    private static final long PAGE_BYTES = 1 << 20;
+
     CompletableFuture<LogInfo> trim(CallContext call, LogInfo log, long beforeOffset) throws ServiceException {
         prepare(call, log.name(), Map.of(log.id(), beforeOffset));
         return leader.change(new Command.Trim(log.name(), log.id(), beforeOffset));
@@ -54,6 +62,7 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
     CompletableFuture<LogInfo> delete(CallContext call, LogInfo log) throws ServiceException {
         var series = new LogSeries(log.name(), log.id(), 0);
         if (replica.trims().topicOf(log.id()).isPresent()) {
+            requireNoUnreadDelete(call, log);
             prepare(call, log.name(), Map.of(log.id(), log.endOffset()));
             return leader.change(new Command.SoftDelete(leader.nowMs(), series, log.endOffset()));
         }
@@ -73,6 +82,45 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
                 isRecoverable(series)
                         ? new Command.SoftDelete(leader.nowMs(), series, Command.ANY_OFFSET)
                         : new Command.DeleteSeries(series));
+    }
+
+    /** A group skips the copy of a delete in another partition, so it would keep the key's value if it lost the original. */
+    private void requireNoUnreadDelete(CallContext call, LogInfo partition) throws ServiceException {
+        if (!replica.logs().policy(partition.id()).compactByKey()
+                || replica.logs().boundaries(partition.id()).last() == 0) {
+            return;
+        }
+        Map.Entry<String, CursorState> last = replica.logs().cursors(partition.name()).entrySet().stream()
+                .filter(cursor -> replica.queues()
+                        .settings(partition.id(), cursor.getKey())
+                        .isEmpty())
+                .min(Comparator.comparingLong(cursor -> cursor.getValue().offset()))
+                .orElse(null);
+        if (last != null && mayHaveDelete(partition, last.getValue().offset(), waits.lookupDeadlineNanos(call))) {
+            throw ServiceException.refused("group '" + last.getKey() + "' is at offset "
+                    + last.getValue().offset() + " of '" + partition.name()
+                    + "', and could miss deletes of keys that it has read in other partitions; let it reach offset "
+                    + partition.endOffset() + ", or move or remove its cursor");
+        }
+    }
+
+    private boolean mayHaveDelete(LogInfo log, long fromOffset, long deadlineNanos) throws ServiceException {
+        for (long next = Math.max(fromOffset, log.startOffset()); next < log.endOffset(); ) {
+            List<Runnable> borrowed = new ArrayList<>();
+            try {
+                RecordPage page = replica.read(
+                        log,
+                        new PageReader.Query(next, log.endOffset(), 1, PAGE_BYTES, BatchView::deletes),
+                        borrowed::add);
+                if (!page.runs().isEmpty() || replica.environment().nanoTime() - deadlineNanos > 0) {
+                    return true;
+                }
+                next = page.nextOffset();
+            } finally {
+                borrowed.forEach(Runnable::run);
+            }
+        }
+        return false;
     }
 
     /** The logs of the Kafka port and of an unfinished restore are of no use without the program that has written them. */

@@ -21,6 +21,7 @@ import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.Backlogs;
@@ -190,9 +191,22 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     }
 
     @Override
+    public long[] newestOffsets(LogInfo log, List<KeyHash> hashes, long deadlineNanos) throws ServiceException {
+        return fromKeys(log, () -> keys.newestOffsets(log.id(), hashes, deadlineNanos));
+    }
+
+    @Override
     public List<Long> keyOffsets(LogInfo log, KeyIndex.Search search, long deadlineNanos) throws ServiceException {
+        return fromKeys(log, () -> keys.offsets(log.id(), search, deadlineNanos));
+    }
+
+    private interface KeyLookup<T> {
+        T run() throws IOException, TimeoutException, InterruptedException;
+    }
+
+    private <T> T fromKeys(LogInfo log, KeyLookup<T> lookup) throws ServiceException {
         try {
-            return keys.offsets(log.id(), search, deadlineNanos);
+            return lookup.run();
         } catch (IOException e) {
             throw keysUnreadable(log, e);
         } catch (TimeoutException e) {

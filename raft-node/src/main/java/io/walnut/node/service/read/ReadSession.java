@@ -110,6 +110,7 @@ final class ReadSession implements AutoCloseable {
         if (first >= log.endOffset()) {
             return RecordPage.empty(log.endOffset());
         }
+        SupersededValues superseded = spec.scope() == ReadSpec.Scope.LOG ? null : SupersededValues.of(replica, log);
         RecordPage page = reader.read(
                 log,
                 new PageReader.Query(
@@ -124,6 +125,10 @@ final class ReadSession implements AutoCloseable {
         if (page == null) {
             close();
             return RecordPage.empty(from);
+        }
+        if (superseded != null) {
+            RecordPage marked = page.withSuperseded(superseded.in(page));
+            return spec.scope() == ReadSpec.Scope.TOPIC ? marked.dropSuperseded() : marked;
         }
         if (spec.acceptsGaps() || spec.filter() != null || page.compacted().size() == 0) {
             return page;

@@ -229,7 +229,15 @@ public final class TopicScan implements AutoCloseable {
         reads.read(
                 call,
                 log,
-                new ReadSpec(log.name(), log.id(), current().offset(), Consistency.LOCAL, null, wanted, true),
+                new ReadSpec(
+                        log.name(),
+                        log.id(),
+                        current().offset(),
+                        Consistency.LOCAL,
+                        null,
+                        wanted,
+                        true,
+                        isTopic() ? ReadSpec.Scope.TOPIC : ReadSpec.Scope.LOG),
                 currentLimit,
                 maxRecords,
                 maxBytes,
