@@ -418,8 +418,16 @@ public final class QueueConsumer implements AutoCloseable {
      */
     @Override
     public void close() {
-        slots.stop(gracePeriod);
+        beginClose();
         awaitEnd();
+    }
+
+    /**
+     * Does the same as {@link #close}, but returns at once. From then on, the job of a handler that fails goes back to the queue without a
+     * delay, and uses no attempt.
+     */
+    public void beginClose() {
+        slots.stop(gracePeriod);
     }
 
     /** Begins a stop without a grace period. */

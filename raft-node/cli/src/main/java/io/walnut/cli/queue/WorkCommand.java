@@ -197,6 +197,7 @@ final class WorkCommand extends QueueSubcommand {
                             "walnut: stopping; running commands get up to " + gracePeriod.toSeconds() + " s to finish");
             return ExitCode.INTERRUPTED;
         } finally {
+            consumer.beginClose(); // first, or the consumer would delay the jobs that the handler returns
             handler.beginStop();
             close(consumer);
         }

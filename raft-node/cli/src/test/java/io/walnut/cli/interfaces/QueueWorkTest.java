@@ -25,6 +25,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -277,6 +278,34 @@ class QueueWorkTest {
                     .extracting(Job::attempt)
                     .containsExactly(1);
         }
+    }
+
+    @Test
+    void aJobThatFailsAsTheStopBeginsIsReturnedWithoutDelay() throws Exception {
+        input("a");
+        Path script = script("echo >started; exit 143");
+        var stopping = new AtomicBoolean();
+        // Runs in a thread that creates another. It holds the stop back as a busy machine can.
+        @SuppressWarnings("ThreadLocalUsage") // it belongs to this test's worker
+        var slowThreadStart = new InheritableThreadLocal<Thread>() {
+            @Override
+            protected Thread childValue(Thread worker) {
+                if (worker.equals(Thread.currentThread()) && stopping.getAndSet(false)) {
+                    await(() -> queue().describe().locked() == 0);
+                }
+                return worker;
+            }
+        };
+        Thread worker = Thread.ofPlatform().daemon().start(() -> {
+            slowThreadStart.set(Thread.currentThread());
+            AllPorts.Run _ = work("", script);
+        });
+        await(() -> Files.exists(directory.resolve("started")));
+        stopping.set(true);
+        worker.interrupt();
+        worker.join();
+
+        assertThat(queue().take(1, Duration.ZERO)).extracting(Job::attempt).containsExactly(1);
     }
 
     /** Starts a worker through the launcher. {@code caller} is a script that gets the command line as its arguments. */
