@@ -263,9 +263,11 @@ final class TopicRouting {
         for (var log : byLog.entrySet()) {
             List<Record> copied = copies.getOrDefault(log.getKey(), List.of());
             log.getValue().addAll(scope == null ? List.of() : copied);
-            List<Record> own = hasKey(log.getValue()) && !log.getKey().equals(name)
-                    ? new RoutedRecords(log.getValue(), log.getKey(), partitions)
-                    : log.getValue();
+            // Without a scope, only the number tells the leader that the caller has not chosen the log.
+            List<Record> own =
+                    (scope == null || hasKey(log.getValue())) && !log.getKey().equals(name)
+                            ? new RoutedRecords(log.getValue(), log.getKey(), partitions)
+                            : log.getValue();
             parts.add(new Part(
                     new LogAppend(log.getKey(), log.getKey().equals(conditional) ? condition : withoutKey, own),
                     copied.size(),

@@ -24,6 +24,8 @@ import io.walnut.client.WalnutException;
 import io.walnut.client.Worker;
 import io.walnut.node.Members;
 import io.walnut.node.keys.KeyPartitions;
+import io.walnut.protocol.v1.FindBoundariesRequest;
+import io.walnut.protocol.v1.TopicServiceGrpc;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -304,6 +306,19 @@ class GrowthOrderTest {
             await("the results", () -> client.cursors(input).stream().anyMatch(cursor -> cursor.offset() == 1));
             return worker;
         }
+    }
+
+    @Test
+    void aLateSplitOfRecordsWithoutKeysAddsNoBoundary() {
+        PartitionedLog topic = create("unordered", 2);
+        List<LogAppend> kept = topic.split(List.of(Record.of(new byte[1])));
+        topic.grow(3);
+        var _ = walnut.appendAll(kept);
+        var request = FindBoundariesRequest.newBuilder().setLog("unordered/0").build();
+        assertThat(walnut.admin()
+                        .call(TopicServiceGrpc.getFindBoundariesMethod(), request)
+                        .getPartitionsList())
+                .allMatch(partition -> partition.getNumbersCount() == 0);
     }
 
     @Test

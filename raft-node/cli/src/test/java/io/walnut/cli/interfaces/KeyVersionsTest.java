@@ -15,6 +15,10 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.Members;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.service.Batches;
+import io.walnut.protocol.v1.AppendRequest;
+import io.walnut.protocol.v1.LogServiceGrpc;
+import io.walnut.protocol.v1.ProducerStamp;
 import io.walnut.testing.Await;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -561,6 +565,71 @@ class KeyVersionsTest {
 
         assertThatThrownBy(() -> outdated.append(put("k0", "hidden"))).isInstanceOf(WalnutException.LogNotFound.class);
         assertThat(walnut.describe("gap/2").endOffset()).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"id", "condition", "version", "id-without-key", "epoch-without-key"})
+    void aKeptSplitDoesNotLandBehindAGap(String kind) {
+        String name = "kept-" + kind;
+        IntStream.range(0, 3).forEach(number -> walnut.createLog(name + "/" + number, INDEXED));
+        PartitionedLog logs = walnut.partitioned(name);
+        Record record = kind.endsWith("without-key") ? Record.of("hidden".getBytes(UTF_8)) : put("k0", "hidden");
+        List<LogAppend> kept = IntStream.range(0, 100)
+                .mapToObj(id -> switch (kind) {
+                    case "condition" -> AppendCondition.keyAbsent("k0".getBytes(UTF_8));
+                    case "version" -> AppendCondition.keyUnchanged(version(name + "/2", "k0"));
+                    case "epoch-without-key" -> AppendCondition.writerEpoch(1);
+                    default -> AppendCondition.idempotencyKey("id" + id);
+                })
+                .map(condition -> logs.split(condition, List.of(record)))
+                .filter(parts -> parts.getFirst().log().equals(name + "/2"))
+                .findFirst()
+                .orElseThrow();
+        walnut.delete(name + "/1");
+
+        assertThatThrownBy(() -> walnut.appendAll(kept))
+                .isInstanceOf(WalnutException.LogNotFound.class)
+                .hasMessageContaining("no longer a partition");
+        assertThat(walnut.describe(name + "/2").endOffset()).isZero();
+    }
+
+    @Test
+    void aRepeatedIdempotencyKeyIsADuplicateBehindAGap() {
+        IntStream.range(0, 3).forEach(number -> walnut.createLog("repeated/" + number));
+        PartitionedLog logs = walnut.partitioned("repeated");
+        List<LogAppend> kept = logs.split(AppendCondition.idempotencyKey("split"), List.of(put("k0", "a")));
+        walnut.appendAll(kept);
+        logs.append(AppendCondition.idempotencyKey("whole"), put("k0", "b"));
+        walnut.delete("repeated/1");
+
+        assertThat(walnut.appendAll(kept).getFirst().duplicate()).isTrue();
+        assertThat(logs.append(AppendCondition.idempotencyKey("whole"), put("k0", "b"))
+                        .duplicate())
+                .isTrue();
+        assertThat(walnut.describe("repeated/2").endOffset()).isEqualTo(2);
+    }
+
+    @Test
+    void aRetryOfAProducerIsADuplicateBehindAGap() {
+        IntStream.range(0, 3).forEach(number -> walnut.createLog("retried/" + number, INDEXED));
+        var request = AppendRequest.newBuilder()
+                .setLog("retried/2")
+                .setRoutedBy(3)
+                .setProducer(ProducerStamp.newBuilder().setProducerId(7))
+                .setBatch(Batches.of("a"));
+        assertThat(walnut.admin()
+                        .call(LogServiceGrpc.getAppendMethod(), request.build())
+                        .getDuplicate())
+                .isFalse();
+        walnut.delete("retried/1");
+
+        assertThat(walnut.admin()
+                        .call(LogServiceGrpc.getAppendMethod(), request.build())
+                        .getDuplicate())
+                .isTrue();
+        request.getProducerBuilder().setSequence(1);
+        assertThatThrownBy(() -> walnut.admin().call(LogServiceGrpc.getAppendMethod(), request.build()))
+                .isInstanceOf(WalnutException.LogNotFound.class);
     }
 
     @Test

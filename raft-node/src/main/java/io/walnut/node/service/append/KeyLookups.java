@@ -81,11 +81,14 @@ public final class KeyLookups {
             throws ServiceException {
         NewBatch.Keys keys = batch.keys();
         NewBatch.TopicPart part = keys.topic();
-        if ((part != null || batch.routedBy() > 0) && !batch.hasKeys()) { // the leader has just routed those with keys
-            requireNoGapBefore(log);
-        }
         KnownTopic topic = part == null ? null : topicOf(call, batch);
-        int routedBy = replica.stateVersion() >= StateVersion.BOUNDARIES ? batch.routedBy() : 0;
+        if (topic == null && (part != null || batch.routedBy() > 0)) {
+            requireNoGapBefore(call, log, batch);
+        }
+        int routedBy =
+                batch.routedBy() > 0 && replica.stateVersion() >= StateVersion.BOUNDARIES && hasRecordKey(records)
+                        ? batch.routedBy()
+                        : 0;
         if (!batch.hasKeys() && !policy.findsKeys() && topic == null && routedBy == 0) {
             return KeyChecks.NONE;
         }
@@ -119,16 +122,48 @@ public final class KeyLookups {
                 routedBy);
     }
 
-    /** A client's list of partitions can have a numbered log that readers of the common name no longer reach. */
-    private void requireNoGapBefore(LogInfo log) throws ServiceException {
-        if (LogName.partitionNumber(log.name()) > 0
+    /**
+     * A client's list of partitions, or a route that it has kept, can have a numbered log that readers of the common name no longer reach.
+     * For a partition, this takes one lookup in the heap.
+     */
+    private void requireNoGapBefore(CallContext call, LogInfo log, NewBatch batch) throws ServiceException {
+        int number = LogName.partitionNumber(log.name());
+        if (number > 0
                 && replica.topics().areStored()
-                && replica.topics().of(log.name()).isEmpty()
-                && replica.find(LogName.parent(log.name())).isEmpty()) {
+                && number >= replica.topics().partitions(LogName.parent(log.name()))
+                && replica.find(LogName.parent(log.name())).isEmpty()
+                && !isKnown(call, log, batch)) {
             throw ServiceException.of(
                     ServiceException.Code.LOG_NOT_FOUND,
                     "log '" + log.name() + "' is no longer a partition of '" + LogName.parent(log.name())
                             + "', because a log with a lower number is missing; try again when the client has loaded the partitions again");
+        }
+    }
+
+    /** Returns whether the log has seen the sequence or the idempotency key of a batch, so that it does not append the batch again. */
+    private boolean isKnown(CallContext call, LogInfo log, NewBatch batch) throws ServiceException {
+        NewBatch.Stamp stamp = batch.producer();
+        boolean isRetry = stamp != null
+                && replica.producers()
+                        .position(log.id(), stamp.producerId())
+                        .filter(known -> known.epoch() == stamp.epoch() && stamp.sequence() < known.nextSequence())
+                        .isPresent();
+        return isRetry
+                || (batch.keys().idempotencyKey() != null
+                        && first(call, log.id(), false, batch).isPresent());
+    }
+
+    /** Records without a key have no order to keep, so they need no boundary. */
+    private static boolean hasRecordKey(ByteBuffer records) {
+        try {
+            for (BatchView record = new BatchView().over(records); record.next(); ) {
+                if (record.key() != null) {
+                    return true;
+                }
+            }
+            return false;
+        } catch (MalformedRecordException e) {
+            return true;
         }
     }
 
