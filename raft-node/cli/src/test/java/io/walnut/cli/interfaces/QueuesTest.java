@@ -17,6 +17,7 @@ import io.walnut.client.JobQueue;
 import io.walnut.client.LogAppend;
 import io.walnut.client.LogReader;
 import io.walnut.client.LogSettings;
+import io.walnut.client.PartitionedLog;
 import io.walnut.client.QueueConsumer;
 import io.walnut.client.QueueSettings;
 import io.walnut.client.Record;
@@ -54,6 +55,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Queues through each interface, against three nodes in this process. */
 @Tag("full")
@@ -99,6 +102,48 @@ class QueuesTest {
 
     private static int follower() {
         return ports.members.leader() % 3 + 1;
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"created", "undeleted", "joined"})
+    void aQueueOfOnePartitionRefusesTheCursorOfItsTopicAndNamesTheRemedy(String way) {
+        String name = "clash-" + way;
+        String last = name + "/2";
+        PartitionedLog topic = walnut.partitioned(name);
+        walnut.createLog(name + "/0");
+        walnut.createLog(last);
+        walnut.append(name + "/0", Record.of(new byte[1]));
+        walnut.append(last, Record.of(new byte[1]), Record.of(new byte[1]));
+        walnut.commitCursor(last, "billing", 1);
+        if (!way.equals("created")) {
+            walnut.queue(last, "billing").create(QueueSettings.DEFAULTS);
+        }
+        if (way.equals("undeleted")) {
+            walnut.delete(last);
+        }
+        topic.commitCursor("billing", Map.of(name + "/0", 0L));
+        walnut.createLog(name + "/1");
+        if (way.equals("created")) {
+            walnut.queue(last, "billing").create(QueueSettings.DEFAULTS);
+        } else if (way.equals("undeleted")) {
+            ports.cli("", "log undelete " + last);
+        }
+        Map<String, Long> before = Map.of(name + "/0", 0L, name + "/1", 0L, last, 1L);
+        Map<String, Long> ends = Map.of(name + "/0", 1L, name + "/1", 0L, last, 2L);
+
+        assertThatThrownBy(() -> topic.commitCursor("billing", ends))
+                .isInstanceOf(WalnutException.Refused.class)
+                .hasMessageContainingAll(
+                        "log '" + last + "': cursor 'billing' is a queue",
+                        "'walnut queue rm'",
+                        "to 1 with 'walnut cursor set'");
+        assertThat(topic.cursor("billing")).isEqualTo(before);
+
+        ports.cli("", "queue rm " + last + " billing");
+        ports.cli("", "cursor set " + last + " billing 1");
+        assertThat(topic.cursor("billing")).isEqualTo(before);
+        topic.commitCursor("billing", ends);
+        assertThat(topic.cursor("billing")).isEqualTo(ends);
     }
 
     @Test

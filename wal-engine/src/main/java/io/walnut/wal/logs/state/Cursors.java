@@ -113,7 +113,9 @@ public final class Cursors {
                 ? new Refusal(
                         Reason.QUEUE_CONFLICT,
                         "cursor '" + name
-                                + "' is a queue, which moves as its jobs are finished; take jobs from it, or move it with 'walnut group seek'",
+                                + "' is a queue, which moves as its jobs are finished; take jobs from it, or move it with 'walnut group seek'."
+                                + " To make it a plain cursor, remove the queue with 'walnut queue rm', and then set the cursor of this log to "
+                                + get(name).offset() + " with 'walnut cursor set'",
                         0)
                 : null;
     }
