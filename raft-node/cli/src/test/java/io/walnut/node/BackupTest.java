@@ -435,14 +435,37 @@ class BackupTest {
             for (long i = 0; i <= old + 2; i++) {
                 client.createLog("log" + i);
             }
+            List<Path> before = filesBelow(backups);
             assertThat(run(1, "backup", "create", backups, "--endpoints", other.endpoints()))
                     .contains("another cluster with the id test");
+            assertThat(filesBelow(backups)).isEqualTo(before);
             String id = json("backup", "create", own, "--endpoints", other.endpoints())
                     .get("id")
                     .asText();
             Files.copy(own.resolve("backups", id), backups.resolve("backups", id));
         }
         assertThat(refusedRestore(1, "--to-index=" + (old + 1))).contains("come from different clusters");
+    }
+
+    @Test
+    void aRefusedClusterDoesNotAddItsKeyToTheLocation() throws Exception {
+        Path keys = directory.resolve("keys.json");
+        run(0, "key-file", "create", keys);
+        run(0, "backup", "create", backups, "--endpoints", source.endpoints(), "--key-file", keys);
+        Path rotated = Files.copy(keys, directory.resolve("rotated.json"));
+        run(0, "key-file", "rotate", rotated);
+        try (Members other = new Members(1)) {
+            other.startAll(directory.resolve("other"));
+            assertThat(run(1, "backup", "create", backups, "--endpoints", other.endpoints(), "--key-file", rotated))
+                    .contains("another cluster");
+        }
+        run(0, "backup", "create", backups, "--endpoints", source.endpoints(), "--key-file", keys);
+    }
+
+    private static List<Path> filesBelow(Path root) throws IOException {
+        try (Stream<Path> paths = Files.walk(root)) {
+            return paths.filter(Files::isRegularFile).sorted().toList();
+        }
     }
 
     @Test

@@ -121,15 +121,16 @@ public final class BackupLocation {
     }
 
     private Archive open(boolean toCreate) throws IOException {
-        return new Archive(ArchiveEncryption.apply(new DirectoryObjectStore(directory), keys, toCreate), clock);
+        return ArchiveEncryption.open(new DirectoryObjectStore(directory), keys, toCreate, clock);
     }
 
     /** Opens the location as a command without {@code --key-file} does, or as {@code create} does with a new key file. */
     public void openWithWrongKeys(boolean none, Path scratch) throws IOException {
-        var _ = ArchiveEncryption.apply(
+        var _ = ArchiveEncryption.open(
                 new DirectoryObjectStore(directory),
                 none ? null : EncryptionKeys.create(scratch.resolve("keys")),
-                !none);
+                !none,
+                clock);
     }
 
     public boolean isEncrypted() {

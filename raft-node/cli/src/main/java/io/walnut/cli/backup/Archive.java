@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  *   keys/            see {@link ArchiveEncryption}
  * </pre>
  */
-record Archive(ObjectStore location, InstantSource clock) implements AutoCloseable {
+record Archive(ObjectStore location, InstantSource clock, ArchiveEncryption.NewKey newKey) implements AutoCloseable {
     static final String BACKUPS = "backups";
     static final String BLOCKS = "blocks";
     static final int BLOCK_BYTES = 4 << 20;
@@ -41,6 +41,10 @@ record Archive(ObjectStore location, InstantSource clock) implements AutoCloseab
 
     /** A prune deletes nothing else, in case the location has other files. */
     private static final Pattern OWN_BLOCK = Pattern.compile(HASH.pattern() + "(\\.\\d+\\.tmp)?");
+
+    Archive(ObjectStore location, InstantSource clock) {
+        this(location, clock, () -> {});
+    }
 
     static String hash(byte[] bytes) {
         return Hashing.sha256().hashBytes(bytes).toString();

@@ -57,7 +57,7 @@ final class ArchiveOptions {
             throw new ParameterException(command.commandLine(), String.valueOf(e.getMessage()), e);
         }
         try {
-            return new Archive(ArchiveEncryption.apply(store, keys, toCreate), InstantSource.system());
+            return ArchiveEncryption.open(store, keys, toCreate, InstantSource.system());
         } catch (IOException | RuntimeException e) {
             store.close();
             throw e;

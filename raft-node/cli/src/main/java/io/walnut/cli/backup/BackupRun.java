@@ -151,11 +151,10 @@ final class BackupRun implements AutoCloseable {
         List<SnapshotFile> files = snapshot.files();
         Path scratch = Files.createTempDirectory("walnut-backup-");
         try {
-            List<Backup.Stored> stored = new ArrayList<>(List.of(store(snapshot, 0, files.getFirst(), scratch, null)));
+            List<Backup.Stored> stored = new ArrayList<>(List.of(storeImage(snapshot, files.getFirst(), scratch)));
             Path imageFile = archive.fetch(stored, scratch).getFirst();
             SnapshotImage image = SnapshotImage.readHeader(imageFile);
             String history = HistoryId.in(image.configuration());
-            requireSameHistory(snapshot, history);
             ReplayPoints points = SnapshotImage.stateVersion(imageFile) >= StateVersion.BACKUP_MARKS
                     ? new ReplayPoints(archive, last, snapshot.index(), scratch)
                     : null;
@@ -232,6 +231,22 @@ final class BackupRun implements AutoCloseable {
         }
     }
 
+    /** The image says which cluster this is, so nothing is stored before it has been read. */
+    private Backup.Stored storeImage(BackupSource snapshot, SnapshotFile file, Path scratch)
+            throws IOException, InterruptedException {
+        Path copy = scratch.resolve(file.name());
+        Backup.Stored known = byStamp.get(file.stamp());
+        if (known == null) {
+            snapshot.download(0, copy);
+            copiedBytes.addAndGet(file.bytes());
+        } else {
+            List<Path> _ = archive.fetch(List.of(new Backup.Stored(file, 0, 0, known.blocks())), scratch);
+        }
+        requireSameHistory(snapshot, HistoryId.in(SnapshotImage.readHeader(copy).configuration()));
+        archive.newKey().record();
+        return storeCopy(file, new LsnRange(0, 0), copy);
+    }
+
     private void requireSameHistory(BackupSource snapshot, String history) throws IOException {
         if (last != null && !last.cluster().equals(snapshot.cluster())) {
             throw new IOException(archive.location() + " has backups of cluster " + last.cluster() + ", not of "
@@ -263,6 +278,11 @@ final class BackupRun implements AutoCloseable {
         if (points != null) {
             points.add(copy, range.from(), range.to());
         }
+        return storeCopy(file, range, copy);
+    }
+
+    /** Stores the blocks that the location lacks, and deletes the copy. */
+    private Backup.Stored storeCopy(SnapshotFile file, LsnRange range, Path copy) throws IOException {
         List<String> hashes;
         try (InputStream in = Files.newInputStream(copy)) {
             hashes = storeBlocks(in, file.bytes());
