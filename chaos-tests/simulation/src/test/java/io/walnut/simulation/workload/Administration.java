@@ -363,7 +363,11 @@ public final class Administration implements Activity {
         admin.say((purges ? "purges " : "brings back ") + name + " with the id " + first.id
                 + (purges ? "" : " as " + as));
         Reasons reasons = scene.reasons()
-                .may(Code.LOG_NOT_FOUND, () -> !first.recoverable || !first.name.startsWith(name))
+                .may(
+                        Code.LOG_NOT_FOUND,
+                        () -> scene.model.deletions.all().stream()
+                                .noneMatch(deleted -> deleted.name().equals(name)
+                                        && deleted.logs().getFirst().equals(first)))
                 .may(Code.UNAVAILABLE, () -> scene.hasRivalRecovery(admin.name))
                 .may(Code.REFUSED, () -> first.name.contains("/"));
         admin.call(reasons, (node, call) -> {
