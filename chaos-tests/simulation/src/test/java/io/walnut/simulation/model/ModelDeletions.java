@@ -3,6 +3,7 @@ package io.walnut.simulation.model;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import com.google.common.collect.Range;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.RecoverableLog;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.StateVersion;
@@ -59,7 +60,9 @@ public final class ModelDeletions {
      * the record there", and once that log is gone "at each offset that it has reached". Bugs: any-namesake-refuses-an-offset, former-name-refuses-any-offset.
      */
     public boolean makeAmbiguous(String name, String key, long offset, long sinceIndex) {
-        if (offset >= 0 && departures.stream().anyMatch(left -> left.hadName(name) && offset < left.end)) {
+        if (offset >= 0
+                && (departures.stream().anyMatch(left -> left.hadName(name) && offset < left.end)
+                        || wasBehindAGap(name, offset))) {
             return true;
         }
         return offset >= 0
@@ -73,6 +76,24 @@ public final class ModelDeletions {
                                 || record.isArchived()
                                 || record.lost
                                 || (key.equals(record.payload.key()) && record.payload.value() != null));
+    }
+
+    /** keys.md: "The same holds for the common name of numbered logs, once a deletion has cut some of them off." */
+    private boolean wasBehindAGap(String name, long offset) {
+        return model.allLogs().stream()
+                .flatMap(
+                        gap -> gap.deletions().filter(index -> gap.nameAt(index).startsWith(name + "/")))
+                .anyMatch(index -> model.allLogs().stream()
+                        .anyMatch(log -> offset < log.end
+                                && log.existsAt(index)
+                                && log.nameAt(index).startsWith(name + "/")
+                                && isBehindAMissingLog(log, name, index)));
+    }
+
+    private boolean isBehindAMissingLog(ModelLog log, String name, long index) {
+        return IntStream.range(0, LogName.partitionNumber(log.nameAt(index)))
+                .anyMatch(number ->
+                        model.allLogs().stream().noneMatch(other -> other.existsAt(index, name + "/" + number)));
     }
 
     /** Returns whether the cluster must know that a log has had the name of another one. upgrades.md: it forgets those that went before version 6. */

@@ -27,6 +27,7 @@ import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
@@ -188,7 +189,11 @@ public final class Administration implements Activity {
 
     /** Replaces a single log with an empty one that is compacted. */
     void replaceWithMap(RandomGenerator random, String log) throws Exception {
+        Optional<ModelLog> old = scene.model.find(log);
         delete(log);
+        if (old.filter(deleted -> deleted.recoverable).isPresent() && random.nextBoolean()) {
+            recover(log, old.get(), null);
+        }
         Map<Setting, Long> settings = Map.of(Setting.COMPACT_BY_KEY, 1L);
         long requestId = random.nextLong();
         admin.say("creates " + log + " with " + settings);

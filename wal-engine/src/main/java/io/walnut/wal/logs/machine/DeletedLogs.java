@@ -93,7 +93,7 @@ public final class DeletedLogs {
         int partitions = delete.series().count();
         boolean inTopic = state.version() < StateVersion.DELETED_PARTITIONS
                 ? partitions > 0
-                : state.topics().firstOf(first) != null && state.log(LogName.parent(first.name())) == null;
+                : state.topics().isReachedByCommonName(first);
         if (partitions == 0) {
             Optional<Result> refused = state.topicCommands.refuseDeletion(first);
             if (refused.isPresent()) {
@@ -137,7 +137,7 @@ public final class DeletedLogs {
                 .refuse(first, undelete.name(), deletion.partitions(), false)
                 .orElseGet(() -> {
                     if (!named(deletion, first).name().equals(undelete.name())) {
-                        byNumber(logsOf(deletion.id())).forEach(state.keys.formerNames::add);
+                        noteFormerNames(deletion);
                     }
                     List<LogState> all = take(deletion);
                     all.forEach(log -> log.setDeletion(null));
@@ -158,7 +158,7 @@ public final class DeletedLogs {
         for (long id : purge.ids()) {
             Deletion deletion = deletionOf(id);
             if (deletion != null && state.rewinds().visible(deletion.timestampMs()) <= purge.deletedUpToMs()) {
-                byNumber(logsOf(id)).forEach(state.keys.formerNames::add);
+                noteFormerNames(deletion);
                 List<LogState> all = take(deletion);
                 result = LogStateMachine.done(all.getFirst());
                 all.forEach(state::discard);
@@ -166,6 +166,11 @@ public final class DeletedLogs {
             }
         }
         return result;
+    }
+
+    private void noteFormerNames(Deletion deletion) {
+        byNumber(logsOf(deletion.id()))
+                .forEach(log -> state.keys.formerNames.add(log, deletion.inTopic() || deletion.partitions() > 0));
     }
 
     /** Returns the logs that an undelete of this id would bring back. */

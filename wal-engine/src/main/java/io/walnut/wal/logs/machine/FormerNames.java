@@ -10,8 +10,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * How far the logs with keys have reached that have left a name for good: they were purged, or undeleted under another name. A client may still
- * know an offset from one of them. See ADR 55. The applying thread makes changes, and any thread may read.
+ * How far the logs with keys have reached that have left a name for good: they were purged, undeleted under another name, or cut off by a gap.
+ * A client may still know an offset from one of them. See ADR 55. The applying thread makes changes, and any thread may read.
  *
  * <p>Only hashes of the names are stored. Once there are {@value #MAX_NAMES}, further names share {@value #SHARED_SLOTS} slots, by their common name.
  */
@@ -28,22 +28,35 @@ final class FormerNames {
         this.state = state;
     }
 
-    /** Call this while the log is still kept, so that a reader who looks at the kept logs first finds it in one of the two places. */
-    synchronized void add(LogState log) {
-        String name = log.name();
+    /**
+     * Call this while the log is still kept, so that a reader who looks at the kept logs first finds it in one of the two places.
+     *
+     * @param wasPartition whether calls through its common name have reached it
+     */
+    void add(LogState log, boolean wasPartition) {
+        raise(log.name(), log);
+        if (wasPartition) {
+            leavesCommonName(log);
+        }
+    }
+
+    /** For a partition, or for a numbered log that a new gap cuts off from its common name. */
+    void leavesCommonName(LogState log) {
+        raise(commonName(log.name()), log);
+    }
+
+    private synchronized void raise(String name, LogState log) {
         boolean hasHadKeys = log.policy().findsKeys() || !log.keyMetadata().equals(KeyMetadata.NONE);
         if (state.version() >= StateVersion.KEY_VERSIONS
                 && hasHadKeys
                 && log.endOffset() > 0
-                && !LogName.isOfRestore(name)) {
-            raise(name, log.endOffset());
-            raise(commonName(name), log.endOffset());
+                && !LogName.isOfRestore(log.name())) {
+            long hash = hash(name);
+            ends.merge(
+                    ends.size() < MAX_NAMES || ends.containsKey(hash) ? hash : sharedSlot(name),
+                    log.endOffset(),
+                    Math::max);
         }
-    }
-
-    private void raise(String name, long end) {
-        long hash = hash(name);
-        ends.merge(ends.size() < MAX_NAMES || ends.containsKey(hash) ? hash : sharedSlot(name), end, Math::max);
     }
 
     synchronized long end(String name) {

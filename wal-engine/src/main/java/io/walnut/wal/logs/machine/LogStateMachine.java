@@ -605,6 +605,7 @@ public final class LogStateMachine {
 
     Result deleteAlone(LogState log) {
         return topicCommands.refuseDeletion(log).orElseGet(() -> {
+            keys.formerNames.add(log, topics().isReachedByCommonName(log));
             topicCommands.leave(log);
             announce(NameChange.Kind.DELETED_FOR_GOOD, log.name(), 0);
             return delete(log);
@@ -613,7 +614,6 @@ public final class LogStateMachine {
 
     Result delete(LogState log) {
         Result result = done(log);
-        keys.formerNames.add(log);
         byName.remove(log);
         log.setTopic(TopicState.SINGLE);
         if (version >= StateVersion.DELETED_LOGS && !log.archived().isEmpty()) {

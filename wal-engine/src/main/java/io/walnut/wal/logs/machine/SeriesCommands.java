@@ -143,6 +143,7 @@ final class SeriesCommands {
                 return state.deleteAlone(first);
             }
             Result deleted = LogStateMachine.done(first);
+            logs.forEach(log -> state.keys.formerNames.add(log, true));
             logs.forEach(log -> state.delete(forChange(log)));
             state.announce(NameChange.Kind.DELETED_FOR_GOOD, series.name(), series.count());
             return deleted;

@@ -449,6 +449,14 @@ final class TopicCommands {
     /** Shrinks the topic to the partitions below a log that is about to be deleted on its own. */
     void leave(LogState log) {
         LogState first = topics.firstOf(log);
+        if (first != null && topics.isReachedByCommonName(log)) {
+            for (int number = LogName.partitionNumber(log.name()) + 1;
+                    number < first.topic().partitions();
+                    number++) {
+                Optional.ofNullable(state.log(LogName.parent(log.name()) + "/" + number))
+                        .ifPresent(state.keys.formerNames::leavesCommonName);
+            }
+        }
         if (first != null && !first.equals(log)) {
             marksReached(log, log.pendingMarks());
             partitionsChanged(first); // first, so that the log has its place among the others if it is undeleted

@@ -91,6 +91,11 @@ public final class TopicTable {
         return first != null && number < first.topic().partitions() ? first : null;
     }
 
+    /** A single log can have the common name of numbered logs, and then hides them. */
+    boolean isReachedByCommonName(LogState log) {
+        return firstOf(log) != null && state.log(LogName.parent(log.name())) == null;
+    }
+
     @Nullable
     LogState first(String name) {
         return state.log(name + "/0");

@@ -47,13 +47,15 @@ class FormerNamesTest {
         createAndDelete("twice", 1, 3);
         createAndDelete("plain", 0, 4);
         createAndDelete("account/7", 1, 2);
+        createAndDelete("topic/0", 1, 7);
         long id = create("switched", 1, 6);
         accept(new Command.Configure(1, "switched", id, false, Map.of(Setting.INDEX_KEYS, 0L)));
         accept(new Command.Delete("switched", id));
         logs.restart();
 
-        assertThat(ends("twice", "plain", "account/7", "account", "account/8", "switched"))
-                .containsExactly(5L, 0L, 2L, 2L, 0L, 6L);
+        assertThat(ends("twice", "plain", "switched")).containsExactly(5L, 0L, 6L);
+        assertThat(ends("account/7", "account", "account/8", "topic/0", "topic"))
+                .containsExactly(2L, 0L, 0L, 7L, 7L);
     }
 
     @Test
@@ -70,6 +72,16 @@ class FormerNamesTest {
 
         accept(new Command.Purge(Long.MAX_VALUE, List.of(id)));
         assertThat(ends("first", "second")).containsExactly(3L, 3L);
+    }
+
+    @Test
+    void theLogsBehindANewGapLeaveOnlyTheirCommonName() {
+        long _ = create("n/0", 1, 1);
+        long middle = create("n/1", 1, 2);
+        long _ = create("n/2", 1, 9);
+        accept(new Command.SoftDelete(1, new LogSeries("n/1", middle, 0), Command.ANY_OFFSET));
+
+        assertThat(ends("n", "n/0", "n/1", "n/2")).containsExactly(9L, 0L, 0L, 0L);
     }
 
     @Test
