@@ -54,9 +54,11 @@ public record TopicTables(Model model) {
     }
 
     /** partitions.md: deleting a partition "is refused while a group has yet to read a delete in it". Bug: any-lag-keeps-a-partition. */
-    public static boolean hasUnreadDelete(ModelLog partition) {
+    public boolean hasUnreadDelete(ModelLog partition) {
         return partition.isCompacted()
-                && partition.cursors.values().stream()
+                && model.topics.partitionsWith(partition).stream()
+                        .flatMap(log -> log.cursors.keySet().stream())
+                        .map(group -> partition.cursors.getOrDefault(group, 0L))
                         .anyMatch(offset -> partition
                                 .live()
                                 .anyMatch(record ->

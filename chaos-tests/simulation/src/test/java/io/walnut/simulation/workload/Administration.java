@@ -555,7 +555,7 @@ public final class Administration implements Activity {
                     try {
                         node.service().logs().delete(call, log.name, log.id, true);
                     } catch (ServiceException e) {
-                        if (e.code() != Code.REFUSED || !TopicTables.hasUnreadDelete(log)) {
+                        if (e.code() != Code.REFUSED || !new TopicTables(scene.model).hasUnreadDelete(log)) {
                             throw e;
                         }
                         node.service().topics().deletePartitions(call, Scene.nameOf(log.name), Command.ANY_LOG);

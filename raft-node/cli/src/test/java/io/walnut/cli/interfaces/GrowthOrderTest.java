@@ -745,13 +745,13 @@ class GrowthOrderTest {
         PartitionedLog topic = withMovedKey("unread");
         var _ = topic.append(Record.delete(MOVED));
         var _ = walnut.append("unread/2", record("last", 4));
-        topic.commitCursor("table", Map.of("unread/2", 0L));
+        walnut.commitCursor("unread/0", "table", 0); // as a worker that has not seen the growth
 
         assertThatThrownBy(() -> walnut.forceDelete("unread/2"))
                 .isInstanceOf(WalnutException.Refused.class)
                 .hasMessageContainingAll("group 'table' is at offset 0", "could miss deletes");
 
-        topic.commitCursor("table", Map.of("unread/2", 1L));
+        walnut.commitCursor("unread/2", "table", 1);
         walnut.forceDelete("unread/2");
         assertThat(walnut.partitioned("unread").logs()).hasSize(2);
     }

@@ -11,6 +11,7 @@ import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.StateVersion;
@@ -28,6 +29,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -61,8 +63,9 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
     /** Deletes a single log, or the last partition of a topic. */
     CompletableFuture<LogInfo> delete(CallContext call, LogInfo log) throws ServiceException {
         var series = new LogSeries(log.name(), log.id(), 0);
-        if (replica.trims().topicOf(log.id()).isPresent()) {
-            requireNoUnreadDelete(call, log);
+        Optional<KnownTopic> topic = replica.trims().topicOf(log.id());
+        if (topic.isPresent()) {
+            requireNoUnreadDelete(call, topic.get(), log);
             prepare(call, log.name(), Map.of(log.id(), log.endOffset()));
             return leader.change(new Command.SoftDelete(leader.nowMs(), series, log.endOffset()));
         }
@@ -85,22 +88,28 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
     }
 
     /** A group skips the copy of a delete in another partition, so it would keep the key's value if it lost the original. */
-    private void requireNoUnreadDelete(CallContext call, LogInfo partition) throws ServiceException {
+    private void requireNoUnreadDelete(CallContext call, KnownTopic topic, LogInfo partition) throws ServiceException {
         if (!replica.logs().policy(partition.id()).compactByKey()
                 || replica.logs().boundaries(partition.id()).last() == 0) {
             return;
         }
-        Map.Entry<String, CursorState> last = replica.logs().cursors(partition.name()).entrySet().stream()
-                .filter(cursor -> replica.queues()
-                        .settings(partition.id(), cursor.getKey())
-                        .isEmpty())
-                .min(Comparator.comparingLong(cursor -> cursor.getValue().offset()))
+        Map<String, CursorState> own = replica.logs().cursors(partition.name());
+        // A worker has no cursor in a new partition until it has leased it.
+        ToLongFunction<String> offset = group ->
+                Optional.ofNullable(own.get(group)).map(CursorState::offset).orElse(0L);
+        String last = IntStream.range(0, topic.partitions())
+                .mapToObj(number -> replica.find(topic.partition(number)))
+                .flatMap(Optional::stream)
+                .flatMap(log -> replica.logs().cursors(log.name()).keySet().stream()
+                        .filter(name ->
+                                replica.queues().settings(log.id(), name).isEmpty()))
+                .min(Comparator.comparingLong(offset))
                 .orElse(null);
-        if (last != null && mayHaveDelete(partition, last.getValue().offset(), waits.lookupDeadlineNanos(call))) {
-            throw ServiceException.refused("group '" + last.getKey() + "' is at offset "
-                    + last.getValue().offset() + " of '" + partition.name()
-                    + "', and could miss deletes of keys that it has read in other partitions; let it reach offset "
-                    + partition.endOffset() + ", or move or remove its cursor");
+        if (last != null && mayHaveDelete(partition, offset.applyAsLong(last), waits.lookupDeadlineNanos(call))) {
+            throw ServiceException.refused(
+                    "group '" + last + "' is at offset " + offset.applyAsLong(last) + " of '" + partition.name()
+                            + "', and could miss deletes of keys that it has read in other partitions; let it reach offset "
+                            + partition.endOffset() + ", or move its cursor there with 'walnut cursor set'");
         }
     }
 
