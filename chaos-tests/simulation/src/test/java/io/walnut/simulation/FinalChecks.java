@@ -44,6 +44,7 @@ final class FinalChecks {
             "BackupMarks.marks",
             "IndexDirectory.open",
             "KeyIndex.tails",
+            "OldCopies.searches",
             "RangeCache",
             "RateLimiter.accounts",
             "TopicGuess.large",

@@ -31,6 +31,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -738,6 +739,32 @@ class GrowthOrderTest {
         assertThat(records(topic.read(Map.of(former, 0L)), Integer.MAX_VALUE))
                 .as("a reader of the partition gets all its records")
                 .hasSize(deletes ? 5 : 4);
+    }
+
+    @Test
+    void aLargeTopicIsReadAfterAnUndeleteWithAllButTheValuesOfDeletedKeys() {
+        PartitionedLog topic = withMovedKey("large");
+        String former = "large/" + KeyPartitions.home(ByteBuffer.wrap(MOVED), 2);
+        for (int batch = 0; batch < 8; batch++) {
+            int first = batch % 4 * 10_000;
+            var _ = walnut.append(
+                    former,
+                    IntStream.range(first, first + 10_000)
+                            .mapToObj(key -> record("many" + key, 5))
+                            .toArray(Record[]::new));
+        }
+        var _ = topic.append(Record.delete(MOVED));
+        topic.delete();
+        ports.cli("", "log undelete large");
+
+        List<StoredRecord> all = records(
+                walnut.partitioned("large").read(Map.of("large/0", 0L, "large/1", 0L, "large/2", 0L)),
+                Integer.MAX_VALUE);
+        assertThat(all).hasSize(80_003);
+        assertThat(all.stream()
+                        .filter(record -> Arrays.equals(record.key().orElseThrow(), MOVED))
+                        .map(StoredRecord::isDelete))
+                .containsExactly(true);
     }
 
     @Test

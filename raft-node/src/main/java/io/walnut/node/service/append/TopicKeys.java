@@ -1,6 +1,7 @@
 package io.walnut.node.service.append;
 
 import io.walnut.node.keys.KeyPartitions;
+import io.walnut.node.read.PageReader;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.state.LogReplica;
@@ -195,8 +196,15 @@ public final class TopicKeys {
     }
 
     private boolean mayHaveHad(LogInfo log, long offset, ByteBuffer key) throws ServiceException {
-        return offset < log.startOffset()
-                || replica.compaction(log.id()).removed().skip(offset) != offset
-                || replica.hasRecord(log, offset, record -> key.equals(record.key()));
+        if (offset < log.startOffset() || replica.compaction(log.id()).removed().skip(offset) != offset) {
+            return true;
+        }
+        List<Runnable> borrowed = new ArrayList<>();
+        try {
+            var query = new PageReader.Query(offset, offset + 1, 1, 0, record -> key.equals(record.key()));
+            return replica.read(log, query, borrowed::add).runs().stream().anyMatch(run -> run.baseOffset() == offset);
+        } finally {
+            borrowed.forEach(Runnable::run);
+        }
     }
 }

@@ -3,6 +3,7 @@ package io.walnut.node.service.raft;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.keys.KeyIndex;
+import io.walnut.node.keys.OldCopies;
 import io.walnut.node.keys.TopicTrims;
 import io.walnut.node.keys.WriteOrder;
 import io.walnut.node.raft.LogView;
@@ -56,6 +57,7 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     private final String nodeId;
     private final KeyIndex keys;
     private final TopicTrims trims;
+    private final OldCopies oldCopies;
 
     /** Starts to index keys in a directory. */
     public GroupReplica(RaftMember group, String nodeId, Path keyDirectory) {
@@ -65,6 +67,7 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
         this.nodeId = nodeId;
         this.keys = new KeyIndex(pages, keyDirectory, this::readBarrier, group.environment());
         this.trims = new TopicTrims(pages, hiddenValues(), group.environment());
+        this.oldCopies = new OldCopies(pages, group.environment());
         view.addListener(keys.listener());
     }
 
@@ -198,6 +201,12 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     @Override
     public List<Long> keyOffsets(LogInfo log, KeyIndex.Search search, long deadlineNanos) throws ServiceException {
         return fromKeys(log, () -> keys.offsets(log.id(), search, deadlineNanos));
+    }
+
+    @Override
+    public Optional<OffsetRanges> oldCopies(LogInfo log, long generation, long cleanOffset, long deadlineNanos)
+            throws ServiceException {
+        return fromKeys(log, () -> oldCopies.find(log.id(), generation, cleanOffset, deadlineNanos));
     }
 
     private interface KeyLookup<T> {

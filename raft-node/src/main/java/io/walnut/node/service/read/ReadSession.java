@@ -32,7 +32,7 @@ final class ReadSession implements AutoCloseable {
     private static final long SHORTEST_HEARTBEAT_MS = 500;
 
     /** Clients leave a node that is silent, some of them after 200 ms. */
-    private static final Duration ARCHIVE_PATIENCE = Duration.ofMillis(75);
+    private static final Duration PATIENCE = Duration.ofMillis(75);
 
     private final Environment environment;
     private final LogReplica replica;
@@ -97,8 +97,8 @@ final class ReadSession implements AutoCloseable {
     }
 
     /**
-     * The page is empty at the end of the log. It is also empty while a rate is exceeded or the archive is slow, which shows the client
-     * that the node is alive.
+     * The page is empty at the end of the log. It is also empty while a rate is exceeded, or the archive or a search is slow, which shows the
+     * client that the node is alive.
      */
     private RecordPage page(LogInfo log, long from, long maxRecords, long maxBytes) throws ServiceException {
         // Waits first, so that a client that does not read holds no page and no segment.
@@ -120,14 +120,15 @@ final class ReadSession implements AutoCloseable {
                         Math.min(PAGE_BYTES, maxBytes),
                         spec.filter(),
                         false,
-                        ARCHIVE_PATIENCE),
+                        PATIENCE),
                 borrowed::add);
         if (page == null) {
             close();
             return RecordPage.empty(from);
         }
         if (superseded != null) {
-            RecordPage marked = page.withSuperseded(superseded.in(page));
+            RecordPage marked =
+                    superseded.in(page, PATIENCE).map(page::withSuperseded).orElse(RecordPage.empty(from));
             return spec.scope() == ReadSpec.Scope.TOPIC ? marked.dropSuperseded() : marked;
         }
         if (spec.acceptsGaps() || spec.filter() != null || page.compacted().size() == 0) {

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -41,33 +42,46 @@ record SupersededValues(LogReplica replica, LogInfo log, long cleanOffset, long 
         return new SupersededValues(replica, log, replica.compaction(log.id()).cleanOffset(), generation);
     }
 
-    OffsetRanges in(RecordPage page) throws ServiceException {
+    /** Returns empty if the caller must try again, after it has shown its client that the node is alive. */
+    Optional<OffsetRanges> in(RecordPage page, Duration patience) throws ServiceException {
         if (page.runs().isEmpty() || !replica.logs().policy(log.id()).compactByKey()) {
-            return OffsetRanges.NONE;
+            return Optional.of(OffsetRanges.NONE);
         }
-        long from = page.runs().getFirst().baseOffset();
-        long markedEnd = replica.keys().supersededEnd(log.id());
         try {
-            boolean hasOldCopies = generation > 0
-                    && replica.firstStored(log, Math.max(from, cleanOffset))
-                            .filter(batch -> batch.lsn() < generation)
-                            .isPresent();
-            if (from >= markedEnd && !hasOldCopies) {
-                return OffsetRanges.NONE;
-            }
-            List<Value> values = values(page);
-            Map<ByteBuffer, Long> lastGone =
-                    markedEnd > cleanOffset || hasOldCopies ? lastGone(values, hasOldCopies) : Map.of();
-            var found = new OffsetRanges.Builder();
-            values.stream()
-                    .filter(value -> isMarked(value.offset) || value.offset < lastGone.getOrDefault(value.key, 0L))
-                    .forEach(value -> found.add(value.offset, value.offset + 1));
-            return found.build();
+            OffsetRanges oldCopies =
+                    oldCopies(page.runs().getFirst().baseOffset(), patience).orElse(null);
+            return oldCopies == null ? Optional.empty() : Optional.of(in(page, oldCopies));
         } catch (ServiceException e) {
             // Its own code could make the reader skip the records up to a damaged one.
             throw ServiceException.unavailable("cannot tell yet which values of '" + log.name()
                     + "' other partitions have replaced: " + e.getMessage());
         }
+    }
+
+    private Optional<OffsetRanges> oldCopies(long from, Duration patience) throws ServiceException {
+        boolean mayFollow = generation > 0
+                && replica.firstStored(log, Math.max(from, cleanOffset))
+                        .filter(batch -> batch.lsn() < generation)
+                        .isPresent();
+        return mayFollow
+                ? replica.oldCopies(
+                        log, generation, cleanOffset, replica.environment().nanoTime() + patience.toNanos())
+                : Optional.of(OffsetRanges.NONE);
+    }
+
+    private OffsetRanges in(RecordPage page, OffsetRanges oldCopies) throws ServiceException {
+        long end = Math.max(
+                replica.keys().supersededEnd(log.id()), oldCopies.size() == 0 ? 0 : oldCopies.to(oldCopies.size() - 1));
+        if (page.runs().getFirst().baseOffset() >= end) {
+            return OffsetRanges.NONE;
+        }
+        List<Value> values = values(page);
+        Map<ByteBuffer, Long> lastGone = end > cleanOffset ? lastGone(values, oldCopies) : Map.of();
+        var found = new OffsetRanges.Builder();
+        values.stream()
+                .filter(value -> isMarked(value.offset) || value.offset < lastGone.getOrDefault(value.key, 0L))
+                .forEach(value -> found.add(value.offset, value.offset + 1));
+        return found.build();
     }
 
     private boolean isMarked(long offset) {
@@ -93,7 +107,7 @@ record SupersededValues(LogReplica replica, LogInfo log, long cleanOffset, long 
     }
 
     /** Returns the offset of the newest record of each key, if that record follows one of the values and is marked or counts as marked. */
-    private Map<ByteBuffer, Long> lastGone(List<Value> values, boolean hasOldCopies) throws ServiceException {
+    private Map<ByteBuffer, Long> lastGone(List<Value> values, OffsetRanges oldCopies) throws ServiceException {
         long deadlineNanos = replica.environment().nanoTime() + TIMEOUT.toNanos();
         SortedMap<KeyHash, Value> oldest = new TreeMap<>();
         values.forEach(value -> oldest.putIfAbsent(KeyHash.of(value.key), value));
@@ -102,17 +116,10 @@ record SupersededValues(LogReplica replica, LogInfo log, long cleanOffset, long 
         int number = 0;
         for (Value value : oldest.values()) {
             long offset = newest[number++];
-            if (offset > value.offset && (isMarked(offset) || (hasOldCopies && isOldCopy(offset)))) {
+            if (offset > value.offset && (isMarked(offset) || oldCopies.skip(offset) > offset)) {
                 gone.put(value.key, offset);
             }
         }
         return gone;
-    }
-
-    private boolean isOldCopy(long offset) throws ServiceException {
-        return replica.firstStored(log, offset)
-                        .filter(batch -> batch.lsn() < generation)
-                        .isPresent()
-                && replica.hasRecord(log, offset, BatchView::isRedundant);
     }
 }

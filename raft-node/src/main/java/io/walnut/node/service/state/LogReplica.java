@@ -2,6 +2,7 @@ package io.walnut.node.service.state;
 
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyIndex;
+import io.walnut.node.keys.OldCopies;
 import io.walnut.node.keys.TopicTrims;
 import io.walnut.node.keys.WriteOrder;
 import io.walnut.node.read.PageReader;
@@ -14,6 +15,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.Backlogs;
 import io.walnut.wal.logs.machine.DeletedLogs;
 import io.walnut.wal.logs.machine.Keys;
@@ -24,15 +26,12 @@ import io.walnut.wal.logs.machine.Queues;
 import io.walnut.wal.logs.machine.TopicTable;
 import io.walnut.wal.logs.machine.Transactions;
 import io.walnut.wal.logs.state.CursorState;
-import io.walnut.wal.record.BatchView;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 
 /**
  * The named logs as this node has applied them. It checks no permissions or quotas, so only the operations of the service layer call it. Do
@@ -72,17 +71,6 @@ public interface LogReplica {
      */
     RecordPage read(LogInfo log, PageReader.Query query, Consumer<Runnable> release) throws ServiceException;
 
-    /** Returns whether the record at an offset matches a filter. Fails like {@link #read}. */
-    default boolean hasRecord(LogInfo log, long offset, Predicate<BatchView> filter) throws ServiceException {
-        List<Runnable> borrowed = new ArrayList<>();
-        try {
-            return read(log, new PageReader.Query(offset, offset + 1, 1, 0, filter), borrowed::add).runs().stream()
-                    .anyMatch(run -> run.baseOffset() <= offset && run.recordsFrom(offset) > 0);
-        } finally {
-            borrowed.forEach(Runnable::run);
-        }
-    }
-
     /** See {@link PageReader#readDeleted}. */
     Optional<RecordPage.Run> readDeleted(long logId, long offset);
 
@@ -100,6 +88,10 @@ public interface LogReplica {
 
     /** See {@link KeyIndex#newestOffsets}. */
     long[] newestOffsets(LogInfo log, List<KeyHash> keys, long deadlineNanos) throws ServiceException;
+
+    /** See {@link OldCopies#find}. */
+    Optional<OffsetRanges> oldCopies(LogInfo log, long generation, long cleanOffset, long deadlineNanos)
+            throws ServiceException;
 
     /** See {@link KeyIndex#offsets}. */
     List<Long> keyOffsets(LogInfo log, KeyIndex.Search search, long deadlineNanos) throws ServiceException;
