@@ -456,6 +456,9 @@ final class AppendPipeline implements AppendCall.Listener {
         if (replaced || refusal instanceof WalnutException.LogNotFound) {
             pending.sawLog(detail.getLogId(), detail.getEndOffset());
         }
+        if (refusal instanceof WalnutException.LogNotFound && head.route != null) {
+            cluster.router().outdatedRoutes.incrementAndGet();
+        }
         // The offsets that an appender expects follow from its earlier batches, which are in the other log.
         boolean expectsOldLog =
                 replaced && afterFailure == AfterFailure.STOP && head.condition.endOffset() != AppendCondition.ANYWHERE;

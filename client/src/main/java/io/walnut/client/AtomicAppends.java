@@ -161,6 +161,11 @@ final class AtomicAppends {
             }
             return answer.stream().map(Appended::of).toList();
         } catch (WalnutException e) {
+            if (e instanceof WalnutException.LogNotFound
+                    && request.getAppendsList().stream()
+                            .anyMatch(append -> append.getRoutedBy() > 0 || append.hasTopicPart())) {
+                cluster.router().outdatedRoutes.incrementAndGet();
+            }
             List<AppendAttempts> attempts = request.getAppendsList().stream()
                     .map(append -> new AppendAttempts(append.getLog(), append.getProducer()))
                     .toList();

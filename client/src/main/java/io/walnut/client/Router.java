@@ -23,7 +23,7 @@ final class Router {
 
     private static final long REFRESH_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** Counts the acknowledgements that have reported an outdated number of partitions. */
+    /** Counts the answers that have shown an outdated number of partitions. */
     final AtomicLong outdatedRoutes = new AtomicLong();
 
     private final List<String> given;

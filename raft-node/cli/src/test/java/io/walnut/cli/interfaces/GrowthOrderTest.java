@@ -385,6 +385,17 @@ class GrowthOrderTest {
     }
 
     @Test
+    void thePartitionOfAKeyFollowsAGrowthThatItsClientHasUsed() {
+        PartitionedLog outdated = create("shared", 2);
+        assertThat(outdated.partition(MOVED).name()).isNotEqualTo("shared/2");
+        PartitionedLog current = walnut.partitioned("shared");
+        current.grow(3);
+        var _ = current.append(record("k0", 0));
+
+        assertThat(outdated.partition(MOVED).name()).isEqualTo("shared/2");
+    }
+
+    @Test
     void aStreamOfAppendsNoticesAGrowthAtOnce() {
         PartitionedLog producer = create("stream", 1);
         List<CompletableFuture<?>> sent = new ArrayList<>();

@@ -565,6 +565,9 @@ class KeyVersionsTest {
 
         assertThatThrownBy(() -> outdated.append(put("k0", "hidden"))).isInstanceOf(WalnutException.LogNotFound.class);
         assertThat(walnut.describe("gap/2").endOffset()).isZero();
+
+        outdated.append(put("k0", "seen"));
+        assertThat(walnut.describe("gap/0").endOffset()).isEqualTo(1);
     }
 
     @ParameterizedTest

@@ -136,7 +136,7 @@ public final class KeyLookups {
             throw ServiceException.of(
                     ServiceException.Code.LOG_NOT_FOUND,
                     "log '" + log.name() + "' is no longer a partition of '" + LogName.parent(log.name())
-                            + "', because a log with a lower number is missing; try again when the client has loaded the partitions again");
+                            + "', because a log with a lower number is missing; load the partitions again, and try again");
         }
     }
 
