@@ -32,6 +32,7 @@ import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.WalnutRpc;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.transport.wire.PeerVersions;
+import io.walnut.node.raft.vote.DivergenceGuard;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.RaftMeta;
@@ -113,6 +114,7 @@ final class GroupStart {
             throws IOException {
         RaftLogSeam.check();
         GroupDirectories.check(options);
+        DivergenceGuard.checkDirectory(options.groupDirectory());
         RaftMeta.prepare(options.groupDirectory(), options.groupId(), options.nodeId());
         return new GroupStart(options, state, opener, onFailure).run();
     }
@@ -200,6 +202,7 @@ final class GroupStart {
                         .map(TakeoverMark::oldGroup)
                         .orElse(null)));
         interceptors.addAll(members.interceptors());
+        interceptors.add(new DivergenceGuard(options.groupDirectory(), lostEntries, watchdog::fail));
         interceptors.add(ExpiryClock.answers(() -> Optional.ofNullable(clock)));
         interceptors.add(AccessFilePoll.answers(options.access()));
         interceptors.add(skipping.answers());

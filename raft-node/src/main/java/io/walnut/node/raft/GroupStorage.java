@@ -133,6 +133,7 @@ public final class GroupStorage implements StateStorage {
                     groupId,
                     seam -> WalRaftLog.create(seam, storage, server.getProperties(), opened, snapshots, damage));
             log = (WalRaftLog) division.getRaftLog();
+            log().acknowledgedEntries().setTerms(terms);
             onLogInstalled.accept(division);
             opened.bypassPageCacheWhile(log()::tryBypassPageCache);
             opened.overlapWritesAfter(SharedSync.GAP);

@@ -3,6 +3,7 @@ package io.walnut.node.raft.storage;
 import io.walnut.node.raft.vote.LeaderFields;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import java.io.IOException;
+import java.util.List;
 import java.util.Objects;
 import java.util.function.LongSupplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -15,12 +16,16 @@ import org.slf4j.LoggerFactory;
 public final class AcknowledgedEntries implements LostEntryDetector.Log {
     private static final Logger LOG = LoggerFactory.getLogger(AcknowledgedEntries.class);
 
+    /** Two for each election, and about 6 KB in a heartbeat. */
+    private static final int SENT_TERM_CHANGES = 512;
+
     private final String name;
     private final VisibleEntries visible;
     private final FlushIndex flushed;
     private final LongSupplier committed;
     private final LongSupplier term;
     private volatile @Nullable LostEntryDetector detector;
+    private volatile @Nullable TermHistory terms;
     private volatile boolean dropping;
 
     AcknowledgedEntries(
@@ -72,6 +77,11 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
         detector = current;
     }
 
+    /** Sets the source of {@link LeaderFields#termChanges}. */
+    public void setTerms(TermHistory history) {
+        terms = history;
+    }
+
     boolean forbidsReplacing(long index) {
         LostEntryDetector current = detector;
         return current != null && current.forbidsReplacing(index);
@@ -95,16 +105,25 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
         }
     }
 
-    /** Adds the {@link LeaderFields} to a request for a follower. */
+    /**
+     * Adds the {@link LeaderFields} to a request for a follower.
+     *
+     * @param answers whether the follower answers this leader's heartbeats, and so has checked the changes of term already
+     */
     public AppendEntriesRequestProto withLeaderFields(
-            AppendEntriesRequestProto request, String follower, @Nullable TermIndex matched) {
+            AppendEntriesRequestProto request, String follower, @Nullable TermIndex matched, boolean answers) {
         LostEntryDetector current = detector;
         try {
             TermIndex last = visible.lastTermIndex();
             if (current == null || last == null) {
                 return request;
             }
-            return current.fieldsFor(follower, matched, last).addTo(request);
+            // Read after the last entry, which is the first one of this term until the history has that.
+            TermHistory history = terms;
+            List<TermIndex> changes = answers || history == null ? List.of() : history.latest(SENT_TERM_CHANGES);
+            return current.fieldsFor(follower, matched, last)
+                    .withTermChanges(changes)
+                    .addTo(request);
         } catch (IllegalStateException e) {
             LOG.debug("{}: no extra fields for {}, because a term cannot be read", name, follower, e);
             return request;

@@ -113,6 +113,11 @@ public final class TermHistory {
         return List.copyOf(entries.subMap(first, true, last, true).values());
     }
 
+    /** Returns up to {@code count} of the latest entries, in ascending order. */
+    synchronized List<TermIndex> latest(int count) {
+        return entries.descendingMap().values().stream().limit(count).toList().reversed();
+    }
+
     /** Writes the file if the history has changed. Durable on return. */
     public void store() throws IOException {
         synchronized (writing) {

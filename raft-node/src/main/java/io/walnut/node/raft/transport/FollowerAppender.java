@@ -113,7 +113,8 @@ final class FollowerAppender extends LogAppenderBase {
         }
         AppendEntriesRequestProto built = full
                 ? log.acknowledgedEntries()
-                        .withLeaderFields(request.build(), getFollowerId().toString(), entries.matched())
+                        .withLeaderFields(
+                                request.build(), getFollowerId().toString(), entries.matched(), heartbeats.answers())
                 : request.build();
         if (getServer().getInfo().getCurrentTerm() != term) { // last, because it vouches for everything read before
             throw new IllegalStateException("term " + term + " has ended");

@@ -1,5 +1,6 @@
 package io.walnut.node.raft.vote;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -11,45 +12,68 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Two fields that a leader adds to its requests to a follower, for the follower's {@link LostEntryDetector}. Each is a
- * {@code TermIndexProto} in a field number that Ratis does not use.
+ * The fields that a leader adds to its requests to a follower, for the follower's {@link LostEntryDetector} and {@link DivergenceGuard}.
+ * Each entry is a {@code TermIndexProto} in a field number that Ratis does not use.
  *
  * @param lastEntry the last entry of the leader's log when it made the request
  * @param remembered the last committed entry that the leader knows the follower to have acknowledged, or null if it knows none
+ * @param termChanges the leader's committed entries on both sides of its latest changes of term. Empty while the follower answers
+ *     heartbeats, and from a leader of 0.5.0
  */
-public record LeaderFields(TermIndex lastEntry, @Nullable TermIndex remembered) {
+public record LeaderFields(TermIndex lastEntry, @Nullable TermIndex remembered, List<TermIndex> termChanges) {
     // Far above the field numbers that Ratis uses.
     private static final int LAST_ENTRY = 7421;
     private static final int REMEMBERED = 7422;
+    private static final int TERM_CHANGES = 7423;
+
+    public LeaderFields(TermIndex lastEntry, @Nullable TermIndex remembered) {
+        this(lastEntry, remembered, List.of());
+    }
+
+    /** Returns these fields with other changes of term. */
+    public LeaderFields withTermChanges(List<TermIndex> entries) {
+        return new LeaderFields(lastEntry, remembered, entries);
+    }
 
     /** Returns the request with these fields added. */
     public AppendEntriesRequestProto addTo(AppendEntriesRequestProto request) {
-        UnknownFieldSet.Builder fields =
-                UnknownFieldSet.newBuilder(request.getUnknownFields()).mergeField(LAST_ENTRY, field(lastEntry));
+        UnknownFieldSet.Builder fields = UnknownFieldSet.newBuilder(request.getUnknownFields())
+                .mergeField(LAST_ENTRY, field(List.of(lastEntry)));
         if (remembered != null) {
-            fields.mergeField(REMEMBERED, field(remembered));
+            fields.mergeField(REMEMBERED, field(List.of(remembered)));
+        }
+        if (!termChanges.isEmpty()) {
+            fields.mergeField(TERM_CHANGES, field(termChanges));
         }
         return request.toBuilder().setUnknownFields(fields.build()).build();
     }
 
-    private static UnknownFieldSet.Field field(TermIndex entry) {
-        return UnknownFieldSet.Field.newBuilder()
-                .addLengthDelimited(entry.toProto().toByteString())
-                .build();
+    private static UnknownFieldSet.Field field(List<TermIndex> entries) {
+        UnknownFieldSet.Field.Builder field = UnknownFieldSet.Field.newBuilder();
+        entries.forEach(entry -> field.addLengthDelimited(entry.toProto().toByteString()));
+        return field.build();
     }
 
     /** Reads the fields from a request. Returns nothing if it has none, like most requests with entries. */
     public static Optional<LeaderFields> of(AppendEntriesRequestProto request) {
-        TermIndex last = entry(request, LAST_ENTRY);
-        return last == null ? Optional.empty() : Optional.of(new LeaderFields(last, entry(request, REMEMBERED)));
+        List<TermIndex> last = entries(request, LAST_ENTRY);
+        if (last.isEmpty()) {
+            return Optional.empty();
+        }
+        List<TermIndex> remembered = entries(request, REMEMBERED);
+        return Optional.of(new LeaderFields(
+                last.getFirst(), remembered.isEmpty() ? null : remembered.getFirst(), entries(request, TERM_CHANGES)));
     }
 
-    private static @Nullable TermIndex entry(AppendEntriesRequestProto request, int number) {
-        List<ByteString> values = request.getUnknownFields().getField(number).getLengthDelimitedList();
+    private static List<TermIndex> entries(AppendEntriesRequestProto request, int number) {
+        List<TermIndex> entries = new ArrayList<>();
         try {
-            return values.isEmpty() ? null : TermIndex.valueOf(TermIndexProto.parseFrom(values.getFirst()));
+            for (ByteString value : request.getUnknownFields().getField(number).getLengthDelimitedList()) {
+                entries.add(TermIndex.valueOf(TermIndexProto.parseFrom(value)));
+            }
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalArgumentException("cannot parse field " + number + " of a leader's request", e);
         }
+        return entries;
     }
 }

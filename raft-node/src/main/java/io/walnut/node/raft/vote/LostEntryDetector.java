@@ -166,6 +166,28 @@ public final class LostEntryDetector {
         return now.end().getIndex() < 0 ? Forfeiture.ENTRIES_UNKNOWN : Forfeiture.ENTRIES_LOST;
     }
 
+    /**
+     * Returns the last entry that this member holds and knows to be committed, or null. After a restart, the watermark can be ahead of
+     * the commit index.
+     */
+    @Nullable
+    TermIndex lastCommitted() {
+        Opened now = opened;
+        if (now == null) {
+            return null;
+        }
+        TermIndex end = watermark.end();
+        TermIndex committed = now.log.committed();
+        boolean ahead = end.getIndex() > (committed == null ? -1 : committed.getIndex());
+        return ahead && end.equals(now.log.entry(end.getIndex())) ? end : committed;
+    }
+
+    /** Returns the latest term that this member has seen. After it has closed, every leader counts as deposed. */
+    long term() {
+        Opened now = opened;
+        return now == null ? Long.MAX_VALUE : now.log.term();
+    }
+
     /** Describes the committed entries that the leader has tried to replace. */
     Optional<String> contradiction() {
         return Optional.ofNullable(contradiction);

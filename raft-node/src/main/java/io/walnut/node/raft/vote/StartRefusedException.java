@@ -16,6 +16,8 @@ public final class StartRefusedException extends IOException {
         FOREIGN_DIRECTORY,
         /** The directory was written by a group that has the same id, but was bootstrapped separately. */
         OTHER_HISTORY,
+        /** A leader of the group lacks entries that this member has committed. */
+        DIVERGED,
         /** A file is intact, but of a format that this version does not know. */
         NEWER_FORMAT,
         /** The member has a term or a vote, but the second copy of it is missing. */
@@ -58,6 +60,11 @@ public final class StartRefusedException extends IOException {
             case OTHER_HISTORY ->
                 "if the other members have the right records, move this data directory aside and start the node with an empty one"
                         + " and all members in cluster.peers. If this node has them, keep the directory and correct cluster.peers; see docs/operate/members.md, \"Foreign directories\"";
+            case DIVERGED ->
+                "this node's data is untouched, and may have records that the cluster lacks. Keep a copy of the data directory."
+                        + " To continue with the cluster's records, start this node with an empty directory and cluster.join: always."
+                        + " To keep this node's records instead, stop the other nodes, delete this file, and restore a backup of this"
+                        + " node; see docs/operate/operations.md, \"A leader that lacks committed entries\"";
             case NEWER_FORMAT -> "run the newer version of Walnut that wrote this file; it is not damaged";
             case RECORDS_LOST, WATERMARK_DAMAGED ->
                 "restore the newest copy of the data directory; or, to continue with the records that are left, delete this file"

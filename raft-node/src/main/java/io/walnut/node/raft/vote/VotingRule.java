@@ -1,6 +1,7 @@
 package io.walnut.node.raft.vote;
 
 import org.apache.ratis.server.impl.MemberSeam.VoteRequestFacts;
+import org.apache.ratis.server.protocol.TermIndex;
 
 /**
  * The decision table for "may this node vote?". Each constant is a row. Each static method asks one question: it takes facts and
@@ -78,6 +79,11 @@ public enum VotingRule {
     BOOTSTRAP_LEADER(Effect.CONTINUE),
     LEADER_OF_TWO(Effect.FORFEIT_VOTE),
     UNCONFIRMED_LEADER(Effect.FORFEIT_VOTE_AND_CONFIRM),
+
+    // checkLeaderEntry
+    LEADER_OF_OLDER_TERM(Effect.LEAVE_TO_RATIS),
+    DIVERGED_LEADER(Effect.STOP_NODE),
+    LEADER_ENTRY_FITS(Effect.CONTINUE),
 
     // checkLeaderRecord
     RESTORED_DIRECTORY(Effect.FORFEIT_VOTE),
@@ -248,6 +254,21 @@ public enum VotingRule {
             return BOOTSTRAP_LEADER;
         }
         return voters <= 2 ? LEADER_OF_TWO : UNCONFIRMED_LEADER;
+    }
+
+    /**
+     * A leader names an entry of its log. Can that log also hold the last entry that this member has committed? Terms never decrease
+     * along a log.
+     *
+     * @param entry of term 0 if the request names none
+     */
+    static VotingRule checkLeaderEntry(long ownTerm, TermIndex committed, long leaderTerm, TermIndex entry) {
+        if (leaderTerm < ownTerm) {
+            return LEADER_OF_OLDER_TERM;
+        }
+        boolean tooNew = entry.getIndex() <= committed.getIndex() && entry.getTerm() > committed.getTerm();
+        boolean tooOld = entry.getIndex() >= committed.getIndex() && entry.getTerm() < committed.getTerm();
+        return entry.getTerm() > 0 && (tooNew || tooOld) ? DIVERGED_LEADER : LEADER_ENTRY_FITS;
     }
 
     /**

@@ -180,7 +180,8 @@ final class ScriptedRaft {
                                 .setLeaderTerm(leader.term())
                                 .build(),
                         follower.id(),
-                        null);
+                        null,
+                        true);
         var _ = follower.detector.receiver().intercept(new PeerCall(leader.id(), Lane.CONTROL, 0, request), _ -> null);
         follower.enterTerm(leader.term(), "");
         follower.leader = leader.id();

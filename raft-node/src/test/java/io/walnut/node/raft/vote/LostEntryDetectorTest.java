@@ -192,6 +192,19 @@ class LostEntryDetectorTest {
     }
 
     @Test
+    void theWatermarkCountsAsCommittedOnlyWhileTheLogHasItsEntry() throws IOException {
+        write(WATERMARK);
+        log.endingAt(50).last = 120;
+        LostEntryDetector detector = start();
+        assertThat(detector.lastCommitted()).isEqualTo(WATERMARK.end());
+        log.last = 99;
+        assertThat(detector.lastCommitted()).isEqualTo(TermIndex.valueOf(3, 50));
+        log.last = 120;
+        log.term = 4;
+        assertThat(detector.lastCommitted()).isEqualTo(TermIndex.valueOf(4, 50));
+    }
+
+    @Test
     void aLeaderRemembersWhatOthersHaveAcknowledged() throws IOException {
         log.endingAt(100).last = 150;
         LostEntryDetector detector = start();

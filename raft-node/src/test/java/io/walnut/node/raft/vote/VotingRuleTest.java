@@ -5,6 +5,7 @@ import static io.walnut.node.raft.vote.VotingRule.answerCandidate;
 import static io.walnut.node.raft.vote.VotingRule.answerForeignLeader;
 import static io.walnut.node.raft.vote.VotingRule.askForVotes;
 import static io.walnut.node.raft.vote.VotingRule.checkDirectory;
+import static io.walnut.node.raft.vote.VotingRule.checkLeaderEntry;
 import static io.walnut.node.raft.vote.VotingRule.checkLeaderRecord;
 import static io.walnut.node.raft.vote.VotingRule.checkWatermark;
 import static io.walnut.node.raft.vote.VotingRule.countVote;
@@ -33,6 +34,7 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.ratis.server.impl.MemberSeam.VoteRequestFacts;
+import org.apache.ratis.server.protocol.TermIndex;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -182,6 +184,18 @@ class VotingRuleTest {
                         firstLeader("", 3),
                         firstLeader("bootstrapping groupExists", 3),
                         firstLeader("bootstrapping mustJoin promotedGroup", 5));
+
+            case LEADER_OF_OLDER_TERM -> List.of(leaderEntry(5, 5, 90), leaderEntry(2, 2, 100));
+            case DIVERGED_LEADER ->
+                List.of(leaderEntry(6, 6, 90), leaderEntry(7, 4, 100), leaderEntry(7, 2, 100), leaderEntry(7, 2, 110));
+            case LEADER_ENTRY_FITS ->
+                List.of(
+                        leaderEntry(6, 6, 101),
+                        leaderEntry(7, 3, 100),
+                        leaderEntry(7, 3, 90),
+                        leaderEntry(7, 3, 110),
+                        leaderEntry(7, 2, 99),
+                        leaderEntry(7, 0, 100));
 
             case RESTORED_DIRECTORY -> List.of(checkLeaderRecord(false));
             case LEADER_RECORD_MATCHES -> List.of(checkLeaderRecord(true));
@@ -354,6 +368,11 @@ class VotingRuleTest {
         TrueFacts facts = new TrueFacts(names);
         return facts.allReadBy(answerForeignLeader(
                 facts.is("historyCommitted"), facts.is("onlyVoter"), facts.is("hasFollowed"), facts.is("hasLeader")));
+    }
+
+    /** The member is in term 6, and has committed entry 100 of term 3. */
+    private static VotingRule leaderEntry(long leaderTerm, long term, long index) {
+        return checkLeaderEntry(6, TermIndex.valueOf(3, 100), leaderTerm, TermIndex.valueOf(term, index));
     }
 
     private static VotingRule firstLeader(String names, int voters) {
