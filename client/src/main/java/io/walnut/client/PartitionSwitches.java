@@ -59,12 +59,6 @@ final class PartitionSwitches {
         }
     }
 
-    /** Returns whether the client has last routed to a topic by another number of partitions. */
-    synchronized boolean differs(String topic, int partitions) {
-        Switch known = byTopic.get(topic);
-        return known != null && known.partitions != partitions;
-    }
-
     /** Called when a pipeline has taken a batch, because another thread may have switched since {@link #before}. */
     void submitted(String log, int routedBy, PendingBatch batch) {
         if (routedBy != 0) {

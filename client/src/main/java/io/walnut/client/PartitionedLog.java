@@ -133,10 +133,6 @@ public final class PartitionedLog {
     /** Returns the partition of a key, for reads and for appends with conditions. */
     public Log partition(byte[] key) {
         List<String> logs = logs();
-        if (!logs.get(0).equals(name)
-                && walnut.pipelines.switches.differs(name, logs.size())) { // no answer would tell this instance
-            logs = refresh();
-        }
         String log = logs.get(partitionOf(key, logs.size()));
         if (!log.equals(name)) { // an append there must not overtake those that went by another number
             CompletableFuture<?> unused = walnut.pipelines.switches.before(log, logs.size());

@@ -2,6 +2,8 @@ package io.walnut.client;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -19,12 +21,17 @@ import org.slf4j.LoggerFactory;
  * hangs, and reports {@code UNAVAILABLE} instead.
  */
 final class Router {
+    private static final int MAX_TOPICS = 10_000;
+
     private static final Logger LOG = LoggerFactory.getLogger(Walnut.class);
 
     private static final long REFRESH_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     /** Counts the answers that have shown an outdated number of partitions. */
     final AtomicLong outdatedRoutes = new AtomicLong();
+
+    /** The number of partitions that this client has loaded last, by topic. */
+    private final Map<String, Integer> topicSizes = new ConcurrentHashMap<>();
 
     private final List<String> given;
     private final AdvertisedAddresses advertised = new AdvertisedAddresses();
@@ -186,5 +193,17 @@ final class Router {
 
     synchronized int size() {
         return endpoints.size();
+    }
+
+    /** Makes all users of a topic load its partitions again if one of them has found another number. */
+    void noteTopicSize(String topic, int partitions) {
+        if (topicSizes.size() >= MAX_TOPICS && !topicSizes.containsKey(topic)) {
+            topicSizes.clear();
+            outdatedRoutes.incrementAndGet();
+        }
+        Integer before = topicSizes.put(topic, partitions);
+        if (before != null && before != partitions) {
+            outdatedRoutes.incrementAndGet();
+        }
     }
 }

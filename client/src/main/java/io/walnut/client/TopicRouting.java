@@ -128,6 +128,9 @@ final class TopicRouting {
                 : IntStream.range(0, answer.getPartitions())
                         .mapToObj(number -> name + "/" + number)
                         .toList();
+        if (answer.getPartitions() > 0) {
+            cluster.router().noteTopicSize(name, answer.getPartitions());
+        }
         Cached loaded = new Cached(
                 logs, answer.getCompactedPartitions(), Deadline.in(CACHE_TIME, cluster.clock()), outdatedRoutes);
         cached = loaded;
@@ -190,6 +193,7 @@ final class TopicRouting {
             TopicCalls.Routes routes = calls.route(condition, records, scoped);
             int partitions = Math.max(1, routes.partitions());
             if (partitions != known.logs.size()) {
+                cluster.router().noteTopicSize(name, partitions);
                 forget();
             }
             return group(condition, records, routes.logs(), routes.scope(), partitions);

@@ -385,13 +385,14 @@ class GrowthOrderTest {
     }
 
     @Test
-    void thePartitionOfAKeyFollowsAGrowthThatItsClientHasUsed() {
+    void allUsersOfATopicFollowAGrowthThatTheirClientHasSeen() {
         PartitionedLog outdated = create("shared", 2);
         assertThat(outdated.partition(MOVED).name()).isNotEqualTo("shared/2");
         PartitionedLog current = walnut.partitioned("shared");
         current.grow(3);
         var _ = current.append(record("k0", 0));
 
+        assertThat(outdated.split(List.of(record("k0", 1)))).map(LogAppend::log).containsExactly("shared/2");
         assertThat(outdated.partition(MOVED).name()).isEqualTo("shared/2");
     }
 
