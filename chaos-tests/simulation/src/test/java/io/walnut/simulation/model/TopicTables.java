@@ -4,11 +4,11 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Which values a consumer of a whole compacted topic skips, so that its table agrees with gets. See "Settings" in docs/develop/partitions.md. */
+/** Which values a consumer of a whole compacted topic skips, so that its table agrees with gets. See "Trims and deleted partitions" in docs/develop/partitions.md. */
 public record TopicTables(Model model) {
     /**
-     * partitions.md: consumers "skip the older values of the key once that removal has begun", and "the values of deleted keys that have moved"
-     * after the other changes listed there. Bugs: reader-skips-every-older-value, reader-skips-values-before-any-copy.
+     * partitions.md: "Once a trim of a key's newest record has begun, they skip the key's older values", and "may also skip the old values of a key
+     * that has moved and was deleted" after the changes listed there. Bugs: reader-skips-every-older-value, reader-skips-values-before-any-copy.
      */
     boolean maySkip(ModelRecord value, long sinceIndex) {
         return isValue(value)
@@ -53,16 +53,18 @@ public record TopicTables(Model model) {
                                 && Math.max(log.namedIndex, log.withoutKeysIndex) < newest.appendedIndex);
     }
 
-    /** partitions.md: deleting a partition "is refused while a group has yet to read a delete in it". Bug: any-lag-keeps-a-partition. */
+    /** partitions.md: a partition cannot be deleted "while a group has yet to read a delete in it, or to learn of a trim". Bug: any-lag-keeps-a-partition. */
     public boolean hasUnreadDelete(ModelLog partition) {
         return partition.isCompacted()
                 && model.topics.partitionsWith(partition).stream()
                         .flatMap(log -> log.cursors.keySet().stream())
                         .map(group -> partition.cursors.getOrDefault(group, 0L))
-                        .anyMatch(offset -> partition
-                                .live()
-                                .anyMatch(record ->
-                                        record.offset >= offset && record.payload.key() != null && !isValue(record)));
+                        .anyMatch(offset -> offset < partition.start
+                                || partition
+                                        .live()
+                                        .anyMatch(record -> record.offset >= offset
+                                                && record.payload.key() != null
+                                                && !isValue(record)));
     }
 
     private static boolean isValue(ModelRecord record) {

@@ -790,6 +790,9 @@ class GrowthOrderTest {
                 .isInstanceOf(WalnutException.Refused.class)
                 .hasMessageContainingAll("group 'table' is at offset 0", "could miss deletes");
 
+        var _ = walnut.trim("unread/2", 1);
+        assertThatThrownBy(() -> walnut.forceDelete("unread/2")).isInstanceOf(WalnutException.Refused.class);
+
         walnut.commitCursor("unread/2", "table", 1);
         walnut.forceDelete("unread/2");
         assertThat(walnut.partitioned("unread").logs()).hasSize(2);

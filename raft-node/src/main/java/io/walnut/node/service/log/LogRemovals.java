@@ -106,15 +106,19 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
                 .min(Comparator.comparingLong(offset))
                 .orElse(null);
         if (last != null && mayHaveDelete(partition, offset.applyAsLong(last), waits.lookupDeadlineNanos(call))) {
-            throw ServiceException.refused(
-                    "group '" + last + "' is at offset " + offset.applyAsLong(last) + " of '" + partition.name()
-                            + "', and could miss deletes of keys that it has read in other partitions; let it reach offset "
-                            + partition.endOffset() + ", or move its cursor there with 'walnut cursor set'");
+            throw ServiceException.refused("group '" + last + "' is at offset " + offset.applyAsLong(last) + " of '"
+                    + partition.name()
+                    + "', and could miss deletes of keys that it has read in other partitions; let it reach offset "
+                    + partition.endOffset() + ". To give up the deletes, run 'walnut cursor set " + partition.name()
+                    + " " + last + " " + partition.endOffset() + "', and rebuild the group's table");
         }
     }
 
     private boolean mayHaveDelete(LogInfo log, long fromOffset, long deadlineNanos) throws ServiceException {
-        for (long next = Math.max(fromOffset, log.startOffset()); next < log.endOffset(); ) {
+        if (fromOffset < log.startOffset()) { // only this partition can still tell the group of the trim
+            return true;
+        }
+        for (long next = fromOffset; next < log.endOffset(); ) {
             List<Runnable> borrowed = new ArrayList<>();
             try {
                 RecordPage page = replica.read(
