@@ -57,7 +57,7 @@ public final class ModelDeletions {
 
     /**
      * keys.md: an offset is refused if a deleted log "of the same name has another value or event of the key at that offset, or has removed or archived
-     * the record there", and once that log is gone "at each offset that it has reached". Bugs: any-namesake-refuses-an-offset, former-name-refuses-any-offset.
+     * the record there", and once that log is purged or renamed, below its end. Bugs: any-namesake-refuses-an-offset, former-name-refuses-any-offset.
      */
     public boolean makeAmbiguous(String name, String key, long offset, long sinceIndex) {
         if (offset >= 0

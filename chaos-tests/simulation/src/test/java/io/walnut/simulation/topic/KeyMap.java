@@ -168,13 +168,13 @@ public final class KeyMap {
                 && newer.removedIndex > newer.log.withoutKeysIndex + 1) {
             return true;
         }
-        // partitions.md: if you "declare the topic", "the map begins with the records that the topic has then".
+        // partitions.md: "Gets know nothing of the removals from before you [...] declare the topic".
         // Bug: declared-topic-uncovers-a-value.
         long declaredIndex = model.topics.declaredIndex(newer.log);
         boolean stayed = declaredIndex < 0 || (topic.isDeclared() && wasRemovedAfter(newer, declaredIndex));
         if (newer.removal != ModelRecord.Removal.COMPACTED) {
             // upgrades.md: "Before the switch, a trim of one partition [...] can make gets return an older value".
-            // partitions.md: "the map begins with the records that the topic has then". Bug: trim-uncovers-a-value.
+            // partitions.md: gets then "return the newest record that is left". Bug: trim-uncovers-a-value.
             return topic.isDeclared()
                     && stayed
                     && wasRemovedAfter(newer, model.storedTopicsIndex)

@@ -95,7 +95,7 @@ record SeenKey(
     }
 
     /**
-     * keys.md: the version of an absent key also fails if a log "removes records, and keeps no later one from before the read, and from
+     * keys.md: the version of an absent key also fails if a log "has since removed records, and has no later one left from before the read, and from
      * before the Kafka transactions that were open during it". Bug: any-trim-ends-a-version.
      */
     private boolean remembers(ModelLog log, int position) {

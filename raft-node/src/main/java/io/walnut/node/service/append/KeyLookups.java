@@ -180,7 +180,7 @@ public final class KeyLookups {
             String message = "the version of the key "
                     + quoted(StandardCharsets.UTF_8.decode(key).toString())
                     + " does not hold in '" + batch.log()
-                    + "': the key has changed, or the version is from another log or from before an undelete";
+                    + "': the key has changed, or the version is from another log, or from before an undelete or a restore";
             throw ServiceException.rejected(
                     new Result.Rejection(why.reason(), message, why.startOffset(), why.endOffset(), why.expected()));
         }

@@ -158,7 +158,10 @@ public final class PartitionGuard {
         if (number < last || (number == last && last > 0 && !force)) {
             throw ServiceException.refused("log '" + name + "' is a partition of '" + topic
                     + "', whose clients would then miss records; trim it instead, or delete the whole topic with 'walnut log rm "
-                    + topic + "'. Only the last partition can be deleted on its own, with --force");
+                    + topic + "'. "
+                    + (number == last
+                            ? "It is the last partition, so 'walnut log rm --force' deletes it, with the keys whose newest record it has"
+                            : "Only the last partition can be deleted on its own, with --force"));
         }
     }
 

@@ -492,7 +492,7 @@ public final class TopicOperations {
                 throw ServiceException.of(
                         ServiceException.Code.LOG_NOT_FOUND,
                         "the position does not belong to '" + series.name()
-                                + "', but to another log or topic, or to a deleted one of this name; start again without it");
+                                + "', but to another log or topic, or to one of this name that was deleted or has lost a partition; read again without it");
             }
             // The position may come from a node that is ahead of this one.
             lookup.catchUp(call, "does not know the logs of that position");

@@ -88,7 +88,7 @@ final class RecentKeyWrites {
         return log.notAppended(
                 Reason.KEY_MISMATCH,
                 "the version does not hold in '" + log.name()
-                        + "': its key has changed, or it is from another log or from before an undelete",
+                        + "': its key has changed, or it is from another log, or from before an undelete or a restore",
                 versions.foundOffset());
     }
 
