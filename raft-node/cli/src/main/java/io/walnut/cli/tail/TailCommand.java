@@ -153,10 +153,11 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
         }
         LogInfo described = node.describe(walnut, log);
         long start = follow && lines == 0 ? readableEnd(walnut, described) : findStart(walnut, described, lines);
-        long count = Math.min(lines, described.endOffset() - start);
-        if (!follow && count == 0) {
+        if (!follow && lines == 0) {
             return Optional.empty();
         }
+        // An empty partition is read too, or the reader would not count as one of the whole topic.
+        long count = Math.max(1, Math.min(lines, described.endOffset() - start));
         ReadOptions options = ReadOptions.from(start);
         // Without a limit, records that are appended meanwhile would be printed, too.
         return Optional.of(filter.applyTo(node.applyTo(follow ? options : options.max(count)), terminal));

@@ -754,6 +754,14 @@ class GrowthOrderTest {
     }
 
     @Test
+    void theLastRecordsOfATopicWithAnEmptyPartitionLackTheSupersededValues() {
+        var _ = withMovedKey("emptied").append(record("k0", 9));
+        var _ = walnut.trim("emptied/2", 1);
+
+        assertThat(ports.cli("", "tail -n 100 emptied").lines()).containsExactly("1", "3");
+    }
+
+    @Test
     void aLargeTopicIsReadAfterAnUndeleteWithAllButTheValuesOfDeletedKeys() {
         PartitionedLog topic = withMovedKey("large");
         String former = "large/" + KeyPartitions.home(ByteBuffer.wrap(MOVED), 2);

@@ -97,7 +97,7 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
         // A worker has no cursor in a new partition until it has leased it.
         ToLongFunction<String> offset = group ->
                 Optional.ofNullable(own.get(group)).map(CursorState::offset).orElse(0L);
-        String last = IntStream.range(0, topic.partitions())
+        String slowest = IntStream.range(0, topic.partitions())
                 .mapToObj(number -> replica.find(topic.partition(number)))
                 .flatMap(Optional::stream)
                 .flatMap(log -> replica.logs().cursors(log.name()).keySet().stream()
@@ -105,12 +105,13 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
                                 replica.queues().settings(log.id(), name).isEmpty()))
                 .min(Comparator.comparingLong(offset))
                 .orElse(null);
-        if (last != null && mayHaveDelete(partition, offset.applyAsLong(last), waits.lookupDeadlineNanos(call))) {
-            throw ServiceException.refused("group '" + last + "' is at offset " + offset.applyAsLong(last) + " of '"
+        if (slowest != null && mayHaveDelete(partition, offset.applyAsLong(slowest), waits.lookupDeadlineNanos(call))) {
+            throw ServiceException.refused("group '" + slowest + "' is at offset " + offset.applyAsLong(slowest)
+                    + " of '"
                     + partition.name()
                     + "', and could miss deletes of keys that it has read in other partitions; let it reach offset "
                     + partition.endOffset() + ". To give up the deletes, run 'walnut cursor set " + partition.name()
-                    + " " + last + " " + partition.endOffset() + "', and rebuild the group's table");
+                    + " " + slowest + " " + partition.endOffset() + "', and rebuild the group's table");
         }
     }
 
