@@ -467,6 +467,7 @@ class TransactionTableTest {
                                 + "01000174" + producer + "006401050101" // the transactional ids
                                 + "000000" + "00" + "00" // the packs, the dropped pages and the keys
                                 + "01" + "00016b" + "000176" // the access table
-                                + "00"); // the marks of backups
+                                + "00" // the marks of backups
+                                + "00"); // the former names
     }
 }
