@@ -9,12 +9,14 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.record.BatchView;
 import java.io.IOException;
+import java.util.Comparator;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.BinaryOperator;
 
 /**
  * Finds the {@linkplain BatchView#isRedundant redundant copies} of deletes that a partition got before a generation of its topic. It reads those
- * records once, however many readers ask, and in steps of limited time. Thread-safe.
+ * records in steps of limited time, and all readers share the progress. Thread-safe.
  */
 public final class OldCopies {
     private static final int STEP_RECORDS = 16_384;
@@ -30,7 +32,7 @@ public final class OldCopies {
                     (int) Math.min(CACHE_BYTES / 2, ENTRY_BYTES + progress.found.heapBytes()))
             .build();
 
-    private record Search(long logId, long generation) {}
+    private record Search(long logId, long generation, long cleanOffset) {}
 
     private record Progress(long nextOffset, OffsetRanges found) {}
 
@@ -46,12 +48,13 @@ public final class OldCopies {
      */
     public Optional<OffsetRanges> find(long logId, long generation, long cleanOffset, long deadlineNanos)
             throws IOException {
-        var search = new Search(logId, generation);
+        var search = new Search(logId, generation, cleanOffset);
         Progress progress =
-                Objects.requireNonNullElse(searches.getIfPresent(search), new Progress(0, OffsetRanges.NONE));
-        for (long from = Math.max(cleanOffset, progress.nextOffset); isOld(search, from); from = progress.nextOffset) {
-            progress = step(search, from, progress.found, deadlineNanos);
-            searches.put(search, progress);
+                Objects.requireNonNullElse(searches.getIfPresent(search), new Progress(cleanOffset, OffsetRanges.NONE));
+        while (isOld(search, progress.nextOffset)) {
+            Progress own = step(search, progress.nextOffset, progress.found, deadlineNanos);
+            progress = searches.asMap()
+                    .merge(search, own, BinaryOperator.maxBy(Comparator.comparingLong(Progress::nextOffset)));
             if (environment.nanoTime() - deadlineNanos > 0) {
                 return Optional.empty();
             }
