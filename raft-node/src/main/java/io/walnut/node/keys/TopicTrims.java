@@ -127,7 +127,8 @@ public final class TopicTrims {
     /**
      * Marks the values that the trims would uncover. The caller must apply all trims with one command.
      *
-     * @throws TimeoutException if the search takes longer than {@code patience}. The next call continues it
+     * @throws TimeoutException if the search takes longer than {@code patience}, or if it is not known yet which of the records count.
+     *     The next call continues it
      */
     public <E extends Exception> void prepare(Map<Long, Long> trims, Duration patience, Applier<E> applier)
             throws IOException, TimeoutException, E {
@@ -137,7 +138,10 @@ public final class TopicTrims {
                     logId, topicOf(logId).map(KnownTopic::partitions).orElse(0));
             long end = Math.min(
                     trims.getOrDefault(logId, 0L),
-                    pages.state().transactions().stableOffset(logId).orElse(0));
+                    pages.state().logs().describe(logId).map(LogInfo::endOffset).orElse(0L));
+            if (pages.state().transactions().stableOffset(logId).orElse(end) < end) {
+                throw new TimeoutException("an open Kafka transaction hides some of the records");
+            }
             long reached = Objects.requireNonNullElse(searched.getIfPresent(progress), 0L);
             // The marks of a larger trim that has failed wait for that trim, so a smaller one needs its own.
             for (long next = reached > end ? 0 : reached; next < end; ) {

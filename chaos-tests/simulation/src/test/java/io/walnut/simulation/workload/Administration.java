@@ -224,7 +224,7 @@ public final class Administration implements Activity {
                 (node, call) -> node.service().logs().trim(call, log.name(), log.id(), offset));
     }
 
-    /** partitions.md: "A trim of many or archived records can fail with `Unavailable` meanwhile, and continues when it is repeated." Bug: partition-cannot-be-trimmed. */
+    /** partitions.md: a trim "can fail with `Unavailable`" while the leader reads, or while a transaction hides records. Bug: partition-cannot-be-trimmed. */
     private Reasons removal(String name, long beforeOffset) {
         return scene.reasons()
                 .may(
@@ -233,6 +233,7 @@ public final class Administration implements Activity {
                         log -> log.findsKeys()
                                 && scene.model.topics.isDeclared(log)
                                 && (Math.min(beforeOffset, log.end) - log.start > 100
+                                        || log.stableOffset() < Math.min(beforeOffset, log.end)
                                         || log.live()
                                                 .anyMatch(record ->
                                                         record.offset < beforeOffset && record.isArchived())));

@@ -762,6 +762,30 @@ class GrowthOrderTest {
     }
 
     @Test
+    void aPartitionStaysWhileAnOpenTransactionHidesItsNewestRecords() throws Exception {
+        PartitionedLog topic = withMovedKey("undecided");
+        Map<String, Object> settings =
+                Map.of("bootstrap.servers", ports.members.addresses("kafka"), "transactional.id", "undecided");
+        try (var kafka = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
+                Walnut impatient = Walnut.builder()
+                        .endpoints(ports.members.endpoints())
+                        .deadline(Duration.ofSeconds(3))
+                        .build()) {
+            kafka.initTransactions();
+            kafka.beginTransaction();
+            kafka.send(new ProducerRecord<>("undecided", 2, "last", "4")).get();
+            var _ = topic.append(record("k0", 9));
+
+            assertThatThrownBy(() -> impatient.forceDelete("undecided/2")).isInstanceOf(WalnutException.class);
+            assertThat(walnut.partitioned("undecided").logs()).hasSize(3);
+            kafka.abortTransaction();
+        }
+        walnut.forceDelete("undecided/2");
+        assertThat(walnut.get("undecided", MOVED)).isEmpty();
+        assertThat(readAll(walnut.partitioned("undecided"))).containsExactly(1, 3);
+    }
+
+    @Test
     void aLargeTopicIsReadAfterAnUndeleteWithAllButTheValuesOfDeletedKeys() {
         PartitionedLog topic = withMovedKey("large");
         String former = "large/" + KeyPartitions.home(ByteBuffer.wrap(MOVED), 2);

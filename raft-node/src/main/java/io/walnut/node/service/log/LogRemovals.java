@@ -97,21 +97,26 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
         // A worker has no cursor in a new partition until it has leased it.
         ToLongFunction<String> offset = group ->
                 Optional.ofNullable(own.get(group)).map(CursorState::offset).orElse(0L);
-        String slowest = IntStream.range(0, topic.partitions())
+        Map.Entry<String, LogInfo> slowest = IntStream.range(0, topic.partitions())
                 .mapToObj(number -> replica.find(topic.partition(number)))
                 .flatMap(Optional::stream)
                 .flatMap(log -> replica.logs().cursors(log.name()).keySet().stream()
                         .filter(name ->
-                                replica.queues().settings(log.id(), name).isEmpty()))
-                .min(Comparator.comparingLong(offset))
+                                replica.queues().settings(log.id(), name).isEmpty())
+                        .map(name -> Map.entry(name, log)))
+                .min(Comparator.comparingLong(cursor -> offset.applyAsLong(cursor.getKey())))
                 .orElse(null);
-        if (slowest != null && mayHaveDelete(partition, offset.applyAsLong(slowest), waits.lookupDeadlineNanos(call))) {
-            throw ServiceException.refused("group '" + slowest + "' is at offset " + offset.applyAsLong(slowest)
-                    + " of '"
-                    + partition.name()
+        if (slowest == null) {
+            return;
+        }
+        long at = offset.applyAsLong(slowest.getKey());
+        if (mayHaveDelete(partition, at, waits.lookupDeadlineNanos(call))) {
+            String group =
+                    call.may(ServiceOperation.DESCRIBE, slowest.getValue().name()) ? slowest.getKey() : "GROUP";
+            throw ServiceException.refused("group '" + group + "' is at offset " + at + " of '" + partition.name()
                     + "', and could miss deletes of keys that it has read in other partitions; let it reach offset "
                     + partition.endOffset() + ". To give up the deletes, run 'walnut cursor set " + partition.name()
-                    + " " + slowest + " " + partition.endOffset() + "', and rebuild the group's table");
+                    + " " + group + " " + partition.endOffset() + "', and rebuild the group's table");
         }
     }
 
