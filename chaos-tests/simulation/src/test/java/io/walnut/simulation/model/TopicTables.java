@@ -7,7 +7,7 @@ import java.util.stream.Stream;
 /** Which values a consumer of a whole compacted topic skips, so that its table agrees with gets. See "Trims and deleted partitions" in docs/develop/partitions.md. */
 public record TopicTables(Model model) {
     /**
-     * partitions.md: "Once a trim of a key's newest record has begun, they skip the key's older values", and "may also skip the old values of a key
+     * partitions.md: "Once a trim of a record has begun, they may skip the older values of its key", and "may also skip the old values of a key
      * that has moved and was deleted" after the changes listed there. Bugs: reader-skips-every-older-value, reader-skips-values-before-any-copy.
      */
     boolean maySkip(ModelRecord value, long sinceIndex) {
