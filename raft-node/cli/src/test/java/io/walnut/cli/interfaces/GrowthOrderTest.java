@@ -785,6 +785,35 @@ class GrowthOrderTest {
         assertThat(readAll(walnut.partitioned("undecided"))).containsExactly(1, 3);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aDeleteReachesAValueThatAnOpenTransactionHides(boolean afterTheGrowth) throws Exception {
+        String name = "unstable-" + afterTheGrowth;
+        PartitionedLog topic = walnut.partitioned(name);
+        topic.create(2, LAGGING);
+        int former = KeyPartitions.home(ByteBuffer.wrap(MOVED), 2);
+        Map<String, Object> settings =
+                Map.of("bootstrap.servers", ports.members.addresses("kafka"), "transactional.id", name);
+        try (var kafka = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            kafka.initTransactions();
+            kafka.beginTransaction();
+            topic.grow(afterTheGrowth ? 3 : 2);
+            kafka.send(new ProducerRecord<>(name, former, "k0", "1")).get();
+            topic.grow(3);
+            var _ = topic.append(Record.delete(MOVED));
+            kafka.commitTransaction();
+        }
+        Supplier<List<StoredRecord>> own =
+                () -> records(topic.read(Map.of(name + "/" + former, 0L)), Integer.MAX_VALUE);
+        await("the commit", () -> !own.get().isEmpty());
+
+        assertThat(own.get()).map(StoredRecord::isDelete).containsExactly(false, true);
+        assertThat(records(topic.read(topic.offsets(OffsetSelector.START)), Integer.MAX_VALUE))
+                .hasSize(afterTheGrowth ? 3 : 2)
+                .last()
+                .matches(StoredRecord::isDelete);
+    }
+
     @Test
     void aLargeTopicIsReadAfterAnUndeleteWithAllButTheValuesOfDeletedKeys() {
         PartitionedLog topic = withMovedKey("large");

@@ -55,11 +55,16 @@ final class CopiedDeletes {
             KnownTopic topic = each.getValue();
             NewBatch batch = each.getKey();
             LogInfo log = replica.find(batch.log()).orElseThrow(() -> ServiceException.deleted(batch.log()));
-            for (ByteBuffer key : deleted.getOrDefault(log.name(), Set.of())) {
+            Set<ByteBuffer> keys = deleted.getOrDefault(log.name(), Set.of());
+            List<Boundaries.Boundary> ends = replica.logs().boundaries(log.id()).ends();
+            Set<ByteBuffer> late = UnstableValues.keysWithValue(
+                    replica, log, ends.isEmpty() ? 0 : ends.getLast().endOffset(), keys, deadlineNanos);
+            for (ByteBuffer key : keys) {
                 int home = KeyPartitions.home(key, batch.routedBy() > 0 ? batch.routedBy() : topic.partitions());
                 if (home != LogName.partitionNumber(log.name())
                         && deleted.getOrDefault(topic.partition(home), Set.of()).contains(key)
                         && replica.logs().policy(log.id()).compactByKey()
+                        && !late.contains(key)
                         && !hasValueAfterLastBoundary(replica, log, key, deadlineNanos)) {
                     marked.computeIfAbsent(log.name(), _ -> new HashSet<>()).add(key);
                 }

@@ -8,6 +8,7 @@ import io.walnut.node.service.append.KeyLookups;
 import io.walnut.node.service.append.KeyVersions;
 import io.walnut.node.service.append.NewBatch;
 import io.walnut.node.service.append.TopicKeys;
+import io.walnut.node.service.append.UnstableValues;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.CallRunner;
@@ -21,6 +22,7 @@ import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.KnownTopic;
+import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.command.Command;
@@ -31,8 +33,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -352,6 +356,7 @@ public final class TopicRouter {
         Set<Integer> always = repeatable ? new HashSet<>(route.partitions()) : Set.of();
         List<TopicRoute.Copy> copies = new ArrayList<>();
         long[] bytes = {0};
+        Map<Integer, Set<ByteBuffer>> unstable = unstableValues(topic, items, deadlineNanos);
         items.each((record, _) -> {
             ByteBuffer key = record.key();
             if (!record.deletes() || key == null) {
@@ -363,9 +368,10 @@ public final class TopicRouter {
                         && replica.logs()
                                 .policy(keys.partition(topic, partition).id())
                                 .compactByKey()
-                        && keys.write(topic, partition, key, deadlineNanos)
-                                .filter(always.contains(partition) ? _ -> true : TopicKeys.Write::live)
-                                .isPresent()) {
+                        && (unstable.getOrDefault(partition, Set.of()).contains(key)
+                                || keys.write(topic, partition, key, deadlineNanos)
+                                        .filter(always.contains(partition) ? _ -> true : TopicKeys.Write::live)
+                                        .isPresent())) {
                     copies.add(new TopicRoute.Copy(record.ordinal(), partition));
                     bytes[0] += Math.max(COPY_BYTES, record.size());
                 }
@@ -377,6 +383,26 @@ public final class TopicRouter {
             }
         });
         return route.withCopies(copies);
+    }
+
+    /** Returns the deleted keys that have a value behind an open transaction, by partition. */
+    private Map<Integer, Set<ByteBuffer>> unstableValues(KnownTopic topic, RecordItems items, long deadlineNanos)
+            throws ServiceException {
+        Set<ByteBuffer> deleted = new HashSet<>();
+        items.each((record, _) -> {
+            ByteBuffer key = record.key();
+            if (record.deletes() && key != null) {
+                deleted.add(key);
+            }
+        });
+        Map<Integer, Set<ByteBuffer>> found = new HashMap<>();
+        for (int partition = 0; topic.partitions() > 1 && partition < topic.partitions(); partition++) {
+            LogInfo log = keys.partition(topic, partition);
+            if (replica.stableOffset(log) < log.endOffset()) {
+                found.put(partition, UnstableValues.keysWithValue(replica, log, 0, deleted, deadlineNanos));
+            }
+        }
+        return found;
     }
 
     /** Returns the newest record of a key, unless the key is absent. The caller may read every log of the series. */
