@@ -443,14 +443,17 @@ class GrowthOrderTest {
 
     @Test
     void aProducerKeepsItsPlaceInANewTopicOfTheSameNameAndAnotherSize() {
-        PartitionedLog outdated = create("again", 2);
-        write(outdated, 0);
-        walnut.partitioned("again").delete();
-        PartitionedLog topic = create("again", 3);
-        write(topic, 0);
-        write(outdated, 1);
-        write(topic, 2);
-        assertRounds(readAll(topic), 3);
+        try (Walnut other = Walnut.connect(ports.members.endpoints())) {
+            var _ = create("again", 2);
+            PartitionedLog outdated = other.partitioned("again");
+            write(outdated, 0);
+            walnut.partitioned("again").delete();
+            PartitionedLog topic = create("again", 3);
+            write(topic, 0);
+            write(outdated, 1);
+            write(topic, 2);
+            assertRounds(readAll(topic), 3);
+        }
     }
 
     @Test
