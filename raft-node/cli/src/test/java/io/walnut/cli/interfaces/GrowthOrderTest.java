@@ -44,6 +44,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
@@ -788,33 +789,51 @@ class GrowthOrderTest {
         assertThat(readAll(walnut.partitioned("undecided"))).containsExactly(1, 3);
     }
 
+    /** The sizes are those of the topic before and after the transaction's write. The delete is 0. */
     @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void aDeleteReachesAValueThatAnOpenTransactionHides(boolean afterTheGrowth) throws Exception {
-        String name = "unstable-" + afterTheGrowth;
+    @CsvSource({
+        "2, 2, true, 1 0", "2, 2, false, 0",
+        "2, 3, true, 0 1 0", "2, 3, false, 0",
+        "3, 3, true, 0 1 0", "3, 3, false, 0"
+    })
+    void aDeleteIsRepeatedOnlyForALateValueThatIsCommitted(int created, int written, boolean commits, String unordered)
+            throws Exception {
+        String name = "unstable-" + created + written + commits;
         PartitionedLog topic = walnut.partitioned(name);
-        topic.create(2, LAGGING);
+        topic.create(created, LAGGING);
         int former = KeyPartitions.home(ByteBuffer.wrap(MOVED), 2);
         Map<String, Object> settings =
                 Map.of("bootstrap.servers", ports.members.addresses("kafka"), "transactional.id", name);
         try (var kafka = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
             kafka.initTransactions();
             kafka.beginTransaction();
-            topic.grow(afterTheGrowth ? 3 : 2);
+            topic.grow(written);
             kafka.send(new ProducerRecord<>(name, former, "k0", "1")).get();
             topic.grow(3);
-            var _ = topic.append(Record.delete(MOVED));
-            kafka.commitTransaction();
+            var deleted = CompletableFuture.runAsync(() -> topic.append(Record.delete(MOVED)));
+            if (written == 2) {
+                deleted.get(20, TimeUnit.SECONDS);
+            } else {
+                assertThatThrownBy(() -> deleted.get(1, TimeUnit.SECONDS)).isInstanceOf(TimeoutException.class);
+            }
+            if (commits) {
+                kafka.commitTransaction();
+            } else {
+                kafka.abortTransaction();
+            }
+            deleted.get(20, TimeUnit.SECONDS);
         }
-        Supplier<List<StoredRecord>> own =
-                () -> records(topic.read(Map.of(name + "/" + former, 0L)), Integer.MAX_VALUE);
-        await("the commit", () -> !own.get().isEmpty());
+        Supplier<List<String>> read = () -> records(topic.read(topic.offsets(OffsetSelector.START)), 10).stream()
+                .map(record -> record.isDelete() ? "0" : "1")
+                .toList();
+        await("the end of the transaction", () -> read.get().contains("0"));
 
-        assertThat(own.get()).map(StoredRecord::isDelete).containsExactly(false, true);
-        assertThat(records(topic.read(topic.offsets(OffsetSelector.START)), Integer.MAX_VALUE))
-                .hasSize(afterTheGrowth ? 3 : 2)
-                .last()
-                .matches(StoredRecord::isDelete);
+        assertThat(read.get()).containsExactlyInAnyOrder(unordered.split(" ")).endsWith("0");
+        if (commits) {
+            assertThat(records(topic.read(Map.of(name + "/" + former, 0L)), 10))
+                    .map(StoredRecord::isDelete)
+                    .containsExactly(false, true);
+        }
     }
 
     @Test

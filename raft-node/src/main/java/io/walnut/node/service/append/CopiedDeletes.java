@@ -64,8 +64,10 @@ final class CopiedDeletes {
                 if (home != LogName.partitionNumber(log.name())
                         && deleted.getOrDefault(topic.partition(home), Set.of()).contains(key)
                         && replica.logs().policy(log.id()).compactByKey()
-                        && !late.contains(key)
                         && !hasValueAfterLastBoundary(replica, log, key, deadlineNanos)) {
+                    if (late.contains(key)) {
+                        throw UnstableValues.undecided(log.name());
+                    }
                     marked.computeIfAbsent(log.name(), _ -> new HashSet<>()).add(key);
                 }
             }

@@ -18,6 +18,14 @@ public final class UnstableValues {
 
     private UnstableValues() {}
 
+    /** Whether consumers must get the copy of a delete depends on the transaction's outcome, and a needless copy could follow a newer value. */
+    public static ServiceException undecided(String partition) {
+        return ServiceException.of(
+                ServiceException.Code.OVERLOADED,
+                "an open Kafka transaction hides a value of a deleted key in '" + partition
+                        + "', which is not the key's partition; try again when the transaction has ended");
+    }
+
     /**
      * Returns those of some keys that have a value at or above both an offset and the stable offset. Reads all of these records. Call this before
      * the index, because the transaction can end in between.

@@ -368,10 +368,7 @@ public final class TopicRouter {
                         && replica.logs()
                                 .policy(keys.partition(topic, partition).id())
                                 .compactByKey()
-                        && (unstable.getOrDefault(partition, Set.of()).contains(key)
-                                || keys.write(topic, partition, key, deadlineNanos)
-                                        .filter(always.contains(partition) ? _ -> true : TopicKeys.Write::live)
-                                        .isPresent())) {
+                        && needsCopy(topic, partition, key, always.contains(partition), unstable, deadlineNanos)) {
                     copies.add(new TopicRoute.Copy(record.ordinal(), partition));
                     bytes[0] += Math.max(COPY_BYTES, record.size());
                 }
@@ -383,6 +380,27 @@ public final class TopicRouter {
             }
         });
         return route.withCopies(copies);
+    }
+
+    private boolean needsCopy(
+            KnownTopic topic,
+            int partition,
+            ByteBuffer key,
+            boolean evenIfDeleted,
+            Map<Integer, Set<ByteBuffer>> unstable,
+            long deadlineNanos)
+            throws ServiceException {
+        if (keys.write(topic, partition, key, deadlineNanos)
+                .filter(write -> evenIfDeleted || write.live())
+                .isPresent()) {
+            return true;
+        }
+        boolean hidden = unstable.getOrDefault(partition, Set.of()).contains(key);
+        // After a growth, the append decides whether consumers skip the copy.
+        if (hidden && replica.logs().boundaries(topic.id()).last() == 0) {
+            throw UnstableValues.undecided(topic.partition(partition));
+        }
+        return hidden;
     }
 
     /** Returns the deleted keys that have a value behind an open transaction, by partition. */
