@@ -63,6 +63,7 @@ public final class GroupStorage implements StateStorage {
     private final SnapshotStore snapshots;
     private final Damage damage;
     private final TermHistory terms;
+    final TermFingerprints fingerprints;
     private final StorageMaintenance maintenance;
 
     private volatile @Nullable Wal wal;
@@ -101,6 +102,7 @@ public final class GroupStorage implements StateStorage {
         this.snapshots = new SnapshotStore(directory);
         this.damage = new Damage(directory.resolve("wal").toString());
         this.terms = new TermHistory(directory);
+        this.fingerprints = new TermFingerprints(directory);
         this.maintenance = new StorageMaintenance(damage);
         snapshots.onSuspect(damage::suspect);
         snapshots.keepForBackups(this::keptForBackups);
@@ -119,6 +121,7 @@ public final class GroupStorage implements StateStorage {
         wal = opened;
         try {
             terms.open(opened.endLsn());
+            fingerprints.open();
             loadLatest().ifPresent(onLoaded);
             if (damage.isRepairable()) {
                 VoteStore.recover(
@@ -133,7 +136,7 @@ public final class GroupStorage implements StateStorage {
                     groupId,
                     seam -> WalRaftLog.create(seam, storage, server.getProperties(), opened, snapshots, damage));
             log = (WalRaftLog) division.getRaftLog();
-            log().acknowledgedEntries().setTerms(terms);
+            log().acknowledgedEntries().setTerms(terms, fingerprints::latest);
             onLogInstalled.accept(division);
             opened.bypassPageCacheWhile(log()::tryBypassPageCache);
             opened.overlapWritesAfter(SharedSync.GAP);
@@ -252,11 +255,18 @@ public final class GroupStorage implements StateStorage {
     @Override
     public void recordTerm(TermIndex previous, TermIndex next) {
         terms.applied(previous, next);
+        fingerprints.applied(previous, next);
+    }
+
+    @Override
+    public void recordCommand(long term, long index, ByteBuffer command) {
+        fingerprints.applied(term, index, command);
     }
 
     /** A failure must not prevent a snapshot, which may be needed to free space. The maintenance thread retries and reports it. */
     @Override
     public void storeTerms() {
+        fingerprints.store();
         try {
             if (damage.isRepairable()) {
                 terms.store();

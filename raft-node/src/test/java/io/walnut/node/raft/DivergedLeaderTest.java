@@ -205,7 +205,7 @@ class DivergedLeaderTest {
                 .setUnknownFields(UnknownFieldSet.getDefaultInstance())
                 .build();
         var older = LeaderFields.of(request)
-                .map(fields -> fields.withTermChanges(List.of()).addTo(bare))
+                .map(fields -> fields.withTerms(List.of(), List.of()).addTo(bare))
                 .orElse(request);
         return new PeerCall(call.from(), call.lane(), call.connection(), older, call.entries());
     }

@@ -49,6 +49,9 @@ public interface StateStorage {
     /** Records that an entry that is not a command has been applied, because it may begin a term. Does no I/O. */
     void recordTerm(TermIndex previous, TermIndex applied);
 
-    /** Stores what {@link #recordTerm} has recorded. A failure is only logged. */
+    /** Records a command that is about to be applied, because it may be among the first of its term. Does no I/O. */
+    void recordCommand(long term, long index, ByteBuffer command);
+
+    /** Stores what {@link #recordTerm} and {@link #recordCommand} have recorded. A failure is only logged. */
     void storeTerms();
 }

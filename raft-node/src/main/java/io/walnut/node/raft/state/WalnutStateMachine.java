@@ -183,6 +183,7 @@ public final class WalnutStateMachine extends BaseStateMachine
     @Override
     public ByteBuffer apply(long term, long index, ByteBuffer command) {
         int size = command.remaining();
+        storage.recordCommand(term, index, command);
         ByteBuffer result;
         try {
             result = skipRule.skips(index) ? ByteBuffer.allocate(0) : state.apply(index, command);

@@ -2,9 +2,11 @@ package io.walnut.node.raft.storage;
 
 import io.walnut.node.raft.vote.LeaderFields;
 import io.walnut.node.raft.vote.LostEntryDetector;
+import io.walnut.node.raft.vote.TermFingerprint;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -16,9 +18,6 @@ import org.slf4j.LoggerFactory;
 public final class AcknowledgedEntries implements LostEntryDetector.Log {
     private static final Logger LOG = LoggerFactory.getLogger(AcknowledgedEntries.class);
 
-    /** Two for each election, and about 6 KB in a heartbeat. */
-    private static final int SENT_TERM_CHANGES = 512;
-
     private final String name;
     private final VisibleEntries visible;
     private final FlushIndex flushed;
@@ -26,6 +25,7 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
     private final LongSupplier term;
     private volatile @Nullable LostEntryDetector detector;
     private volatile @Nullable TermHistory terms;
+    private volatile IntFunction<List<TermFingerprint>> fingerprints = _ -> List.of();
     private volatile boolean dropping;
 
     AcknowledgedEntries(
@@ -77,9 +77,10 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
         detector = current;
     }
 
-    /** Sets the source of {@link LeaderFields#termChanges}. */
-    public void setTerms(TermHistory history) {
+    /** Sets the sources of {@link LeaderFields#termChanges} and {@link LeaderFields#fingerprints}. */
+    public void setTerms(TermHistory history, IntFunction<List<TermFingerprint>> latest) {
         terms = history;
+        fingerprints = latest;
     }
 
     boolean forbidsReplacing(long index) {
@@ -108,10 +109,10 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
     /**
      * Adds the {@link LeaderFields} to a request for a follower.
      *
-     * @param answers whether the follower answers this leader's heartbeats, and so has checked the changes of term already
+     * @param termCount how many of the latest terms to describe. Each takes about 70 bytes
      */
     public AppendEntriesRequestProto withLeaderFields(
-            AppendEntriesRequestProto request, String follower, @Nullable TermIndex matched, boolean answers) {
+            AppendEntriesRequestProto request, String follower, @Nullable TermIndex matched, int termCount) {
         LostEntryDetector current = detector;
         try {
             TermIndex last = visible.lastTermIndex();
@@ -120,10 +121,11 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
             }
             // Read after the last entry, which is the first one of this term until the history has that.
             TermHistory history = terms;
-            List<TermIndex> changes = answers || history == null ? List.of() : history.latest(SENT_TERM_CHANGES);
-            return current.fieldsFor(follower, matched, last)
-                    .withTermChanges(changes)
-                    .addTo(request);
+            LeaderFields fields = current.fieldsFor(follower, matched, last);
+            if (termCount > 0 && history != null) {
+                fields = fields.withTerms(history.latest(2 * termCount), fingerprints.apply(termCount));
+            }
+            return fields.addTo(request);
         } catch (IllegalStateException e) {
             LOG.debug("{}: no extra fields for {}, because a term cannot be read", name, follower, e);
             return request;

@@ -174,7 +174,7 @@ final class EntryStream {
 
     /** Without entries, this asks whether the follower has the previous one. */
     private void send(List<Entry> batch) {
-        AppendEntriesRequestProto request = appender.request(previous, batch.size(), probing);
+        AppendEntriesRequestProto request = appender.request(previous, batch.size(), probing, 0);
         long first = follower.getNextIndex();
         request = TraceFields.addTo(request, appender.log.traces().traceparents(first, first + batch.size() - 1));
         CodeInjectionForTesting.execute(BEFORE_SEND, appender.getServer().getId(), follower.getId(), request, batch);

@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * count the follower of a replaced appender for commits.
  */
 final class FollowerAppender extends LogAppenderBase {
+    /** How many terms a request describes while the follower does not answer, and so may have been away for long. */
+    private static final int TERMS_FOR_ABSENT = 256;
+
     final long term;
     final PeerTransport transport;
     final Heartbeats heartbeats;
@@ -95,9 +98,10 @@ final class FollowerAppender extends LogAppenderBase {
      * Creates a request for {@code count} entries, which are sent beside it. They must have been read before.
      *
      * @param full whether to add the commit indexes of all members, and what the follower needs to notice that it has lost entries
+     * @param terms how many of the latest terms a full request describes to a follower that answers
      * @throws IllegalStateException if the term has changed, so that the entries may be those of another leader
      */
-    AppendEntriesRequestProto request(@Nullable TermIndex previous, int count, boolean full) {
+    AppendEntriesRequestProto request(@Nullable TermIndex previous, int count, boolean full, int terms) {
         long last = (previous == null ? RaftLog.INVALID_LOG_INDEX : previous.getIndex()) + count;
         long limit = transport.setup.roster().commitLimit(last);
         var request = AppendEntriesRequestProto.newBuilder()
@@ -114,7 +118,10 @@ final class FollowerAppender extends LogAppenderBase {
         AppendEntriesRequestProto built = full
                 ? log.acknowledgedEntries()
                         .withLeaderFields(
-                                request.build(), getFollowerId().toString(), entries.matched(), heartbeats.answers())
+                                request.build(),
+                                getFollowerId().toString(),
+                                entries.matched(),
+                                heartbeats.answers() ? terms : TERMS_FOR_ABSENT)
                 : request.build();
         if (getServer().getInfo().getCurrentTerm() != term) { // last, because it vouches for everything read before
             throw new IllegalStateException("term " + term + " has ended");

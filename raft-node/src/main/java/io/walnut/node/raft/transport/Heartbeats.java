@@ -23,6 +23,8 @@ final class Heartbeats {
     private static final Logger LOG = LoggerFactory.getLogger(Heartbeats.class);
     /** With more heartbeats unanswered, only the regular ones are sent. */
     private static final int MAX_UNANSWERED = 4;
+    /** A regular heartbeat describes this many terms, because either side may have applied their first entries only now. */
+    private static final int REGULAR_TERMS = 4;
 
     private final FollowerAppender appender;
     private final AtomicBoolean wanted = new AtomicBoolean();
@@ -49,7 +51,7 @@ final class Heartbeats {
         if (appender.isRunning()) {
             appender.transport.control.after(
                     Duration.ofMillis(appender.getServer().properties().minRpcTimeoutMs() / 2), this::beat);
-            send();
+            send(REGULAR_TERMS);
             appender.getLeaderState().checkHealth(appender.getFollower());
         }
     }
@@ -144,11 +146,11 @@ final class Heartbeats {
 
     private void sendIfWanted() {
         if (wanted.get() && sent - answered < MAX_UNANSWERED && appender.isRunning()) {
-            send();
+            send(0);
         }
     }
 
-    private void send() {
+    private void send(int terms) {
         wanted.set(false);
         if (System.nanoTime() - silentUntilNanos < 0) {
             return;
@@ -157,7 +159,7 @@ final class Heartbeats {
         TermIndex matched = appender.entries.matched();
         AppendEntriesRequestProto request;
         try {
-            request = appender.request(matched, 0, true);
+            request = appender.request(matched, 0, true, terms);
         } catch (IllegalStateException e) {
             LOG.debug("{}: no longer leads", appender, e);
             return;

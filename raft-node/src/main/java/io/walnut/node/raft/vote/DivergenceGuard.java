@@ -14,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.LongFunction;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -25,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * Ratis never compares committed entries, so the member would follow that leader and serve other records, or install its snapshot.
  *
  * <p>The guard passes each entry that a heartbeat, a probe or a snapshot names to {@link VotingRule#checkLeaderEntry}, before Ratis
- * sees the request. It writes a finding as text to the file {@code diverged}, which prevents every further start, because a later
+ * sees the request, and the leader's fingerprints to {@link VotingRule#checkFingerprint}. It writes a finding as text to the file {@code diverged}, which prevents every further start, because a later
  * leader might no longer know the entries that prove the difference. Thread-safe.
  */
 public final class DivergenceGuard implements PeerCall.Interceptor {
@@ -33,6 +34,7 @@ public final class DivergenceGuard implements PeerCall.Interceptor {
 
     private final Path file;
     private final LostEntryDetector lostEntries;
+    private final LongFunction<@Nullable TermFingerprint> fingerprints;
     private final Consumer<Throwable> stop;
     private final AtomicReference<@Nullable String> finding = new AtomicReference<>();
 
@@ -42,10 +44,18 @@ public final class DivergenceGuard implements PeerCall.Interceptor {
     /** The term of an entry that this member has committed. Leaders up to that term need no check. */
     private volatile long committedTerm = -1;
 
-    /** @param stop stops the member, and must not block */
-    public DivergenceGuard(Path groupDirectory, LostEntryDetector lostEntries, Consumer<Throwable> stop) {
+    /**
+     * @param fingerprints those of this member, by term
+     * @param stop stops the member, and must not block
+     */
+    public DivergenceGuard(
+            Path groupDirectory,
+            LostEntryDetector lostEntries,
+            LongFunction<@Nullable TermFingerprint> fingerprints,
+            Consumer<Throwable> stop) {
         this.file = groupDirectory.resolve(FILE_NAME);
         this.lostEntries = lostEntries;
+        this.fingerprints = fingerprints;
         this.stop = stop;
     }
 
@@ -63,6 +73,9 @@ public final class DivergenceGuard implements PeerCall.Interceptor {
         if (call.request() instanceof AppendEntriesRequestProto request && request.getCommitInfosCount() > 0) {
             if (request.getLeaderTerm() > committedTerm) {
                 check(call.from(), request.getLeaderTerm(), entriesNamedBy(request, call));
+            }
+            for (TermFingerprint fingerprint : LeaderFields.fingerprintsOf(request)) {
+                check(call.from(), fingerprint);
             }
             heardTerm.accumulateAndGet(request.getLeaderTerm(), Math::max);
         } else if (call.request() instanceof InstallSnapshotRequestProto request) {
@@ -103,6 +116,14 @@ public final class DivergenceGuard implements PeerCall.Interceptor {
                         + ", but " + leader + ", the leader of term " + leaderTerm + ", has entry " + describe(entry));
                 return;
             }
+        }
+    }
+
+    private void check(String leader, TermFingerprint leaders) {
+        TermFingerprint own = fingerprints.apply(leaders.term());
+        if (own != null && VotingRule.checkFingerprint(own, leaders).effect() == Effect.STOP_NODE) {
+            diverged("the leader lacks committed entries: term " + own.term() + " was used twice, so its entries from "
+                    + own.firstIndex() + " on differ from those of the leader " + leader);
         }
     }
 

@@ -85,6 +85,10 @@ public enum VotingRule {
     DIVERGED_LEADER(Effect.STOP_NODE),
     LEADER_ENTRY_FITS(Effect.CONTINUE),
 
+    // checkFingerprint
+    TERM_USED_TWICE(Effect.STOP_NODE),
+    SAME_TERM(Effect.CONTINUE),
+
     // checkLeaderRecord
     RESTORED_DIRECTORY(Effect.FORFEIT_VOTE),
     LEADER_RECORD_MATCHES(Effect.CONTINUE),
@@ -269,6 +273,11 @@ public enum VotingRule {
         boolean tooNew = entry.getIndex() <= committed.getIndex() && entry.getTerm() > committed.getTerm();
         boolean tooOld = entry.getIndex() >= committed.getIndex() && entry.getTerm() < committed.getTerm();
         return entry.getTerm() > 0 && (tooNew || tooOld) ? DIVERGED_LEADER : LEADER_ENTRY_FITS;
+    }
+
+    /** A leader describes the first entries of a term. Are they the ones that this member has committed? */
+    static VotingRule checkFingerprint(TermFingerprint own, TermFingerprint leaders) {
+        return own.contradicts(leaders) ? TERM_USED_TWICE : SAME_TERM;
     }
 
     /**

@@ -181,7 +181,7 @@ final class ScriptedRaft {
                                 .build(),
                         follower.id(),
                         null,
-                        true);
+                        0);
         var _ = follower.detector.receiver().intercept(new PeerCall(leader.id(), Lane.CONTROL, 0, request), _ -> null);
         follower.enterTerm(leader.term(), "");
         follower.leader = leader.id();

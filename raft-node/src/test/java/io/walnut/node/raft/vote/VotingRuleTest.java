@@ -15,6 +15,7 @@ import static io.walnut.node.raft.vote.VotingRule.grantVote;
 import static io.walnut.node.raft.vote.VotingRule.regainVote;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.primitives.Longs;
 import io.walnut.node.raft.vote.VotingRule.CandidateFacts;
 import io.walnut.node.raft.vote.VotingRule.DamageFacts;
 import io.walnut.node.raft.vote.VotingRule.DirectoryFacts;
@@ -196,6 +197,9 @@ class VotingRuleTest {
                         leaderEntry(7, 3, 110),
                         leaderEntry(7, 2, 99),
                         leaderEntry(7, 0, 100));
+
+            case TERM_USED_TWICE -> List.of(fingerprint(11, 0, 0, 7), fingerprint(10, 0, 0, 8), fingerprint(10, 0, 7));
+            case SAME_TERM -> List.of(fingerprint(10, 0, 0, 7), fingerprint(10, 0), fingerprint(10, 0, 0, 7, 8));
 
             case RESTORED_DIRECTORY -> List.of(checkLeaderRecord(false));
             case LEADER_RECORD_MATCHES -> List.of(checkLeaderRecord(true));
@@ -379,5 +383,12 @@ class VotingRuleTest {
         TrueFacts facts = new TrueFacts(names);
         return facts.allReadBy(
                 followFirstLeader(membership(facts), facts.is("bootstrapping"), facts.is("votedForLeader"), voters));
+    }
+
+    /** This member's term 3 begins at index 10, with two entries without a command and one whose checksum is 7. */
+    private static VotingRule fingerprint(long firstIndex, long... checksums) {
+        return VotingRule.checkFingerprint(
+                new TermFingerprint(3, 10, List.of(0L, 0L, 7L)),
+                new TermFingerprint(3, firstIndex, Longs.asList(checksums)));
     }
 }

@@ -1,0 +1,93 @@
+package io.walnut.node.raft;
+
+import com.google.common.collect.ImmutableList;
+import com.google.common.primitives.Longs;
+import io.walnut.node.raft.clean.ProgressFile;
+import io.walnut.node.raft.vote.TermFingerprint;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.zip.CRC32C;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The fingerprints of the latest terms whose first entries this member has applied. Stored in the file {@code fingerprints}, which may
+ * be missing or incomplete. One thread at a time reports the applied entries; the other methods are thread-safe.
+ */
+final class TermFingerprints {
+    static final int MAX_TERMS = 256;
+
+    private final ProgressFile file;
+    private final NavigableMap<Long, TermFingerprint> byTerm = new ConcurrentSkipListMap<>();
+
+    /** The latest fingerprint, while it has room for further entries. */
+    private volatile @Nullable TermFingerprint growing;
+
+    /** What the file has. Guarded by this. */
+    private List<TermFingerprint> stored = List.of();
+
+    TermFingerprints(Path groupDirectory) {
+        this.file = new ProgressFile(groupDirectory.resolve("fingerprints"));
+    }
+
+    synchronized void open() {
+        stored = TermFingerprint.decode(Longs.asList(file.read()));
+        stored.forEach(this::put);
+    }
+
+    /** Records an entry without a command, which may begin a term. */
+    void applied(TermIndex previous, TermIndex next) {
+        if (previous.getTerm() < next.getTerm() && previous.getIndex() + 1 == next.getIndex()) {
+            put(new TermFingerprint(next.getTerm(), next.getIndex(), List.of()));
+        }
+        applied(next.getTerm(), next.getIndex(), ByteBuffer.allocate(0));
+    }
+
+    /** Leaves the position of the buffer as it is. */
+    void applied(long term, long index, ByteBuffer command) {
+        TermFingerprint known = growing;
+        if (known != null
+                && known.term() == term
+                && known.firstIndex() + known.checksums().size() == index) {
+            var crc = new CRC32C();
+            crc.update(command.duplicate());
+            put(new TermFingerprint(
+                    term,
+                    known.firstIndex(),
+                    ImmutableList.<Long>builder()
+                            .addAll(known.checksums())
+                            .add(crc.getValue())
+                            .build()));
+        }
+    }
+
+    private void put(TermFingerprint fingerprint) {
+        byTerm.put(fingerprint.term(), fingerprint);
+        if (byTerm.size() > MAX_TERMS) {
+            byTerm.pollFirstEntry();
+        }
+        growing = fingerprint.checksums().size() < TermFingerprint.MAX_CHECKSUMS ? fingerprint : null;
+    }
+
+    @Nullable
+    TermFingerprint of(long term) {
+        return byTerm.get(term);
+    }
+
+    /** Returns the fingerprints of up to {@code count} of the latest terms, in ascending order. */
+    List<TermFingerprint> latest(int count) {
+        return byTerm.descendingMap().values().stream().limit(count).toList().reversed();
+    }
+
+    /** Writes the file if a fingerprint has changed. */
+    synchronized void store() {
+        List<TermFingerprint> all = latest(MAX_TERMS);
+        if (!all.equals(stored)) {
+            file.write(TermFingerprint.encode(all));
+            stored = all;
+        }
+    }
+}

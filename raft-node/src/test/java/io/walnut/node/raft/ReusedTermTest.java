@@ -1,0 +1,96 @@
+package io.walnut.node.raft;
+
+import static io.walnut.testing.Await.await;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.node.raft.vote.DivergenceGuard;
+import io.walnut.node.raft.vote.DurableFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
+import org.apache.ratis.server.impl.ElectionPause;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The directories of two of three members are reverted, votes included, so that they use a term a second time. */
+@Tag("full")
+class ReusedTermTest {
+    private static final List<String> REVERTED = List.of("n1", "n2");
+
+    @TempDir
+    Path directory;
+
+    @ParameterizedTest
+    @CsvSource({"false, 0", "true, 0", "true, 1"})
+    void theThirdMemberStops(boolean hasSnapshot, int laterElections) throws IOException {
+        try (var cluster = LoopbackCluster.started(directory.resolve("cluster"), 3)) {
+            cluster.submit("kept");
+            cluster.awaitEqual();
+            for (String id : cluster.ids()) {
+                cluster.stop(id);
+            }
+            for (String id : REVERTED) {
+                copy(cluster.directory(id), directory.resolve(id));
+            }
+            long term = elect(cluster);
+            cluster.start("n3");
+            cluster.submit("lost");
+            cluster.awaitEqual();
+            if (hasSnapshot) {
+                cluster.node("n3").takeSnapshot();
+            }
+            cluster.stop("n3");
+
+            long reused = 0;
+            for (int attempt = 0; attempt < 5 && reused != term; attempt++) { // a split vote skips a term
+                for (String id : REVERTED) {
+                    cluster.stop(id);
+                }
+                for (String id : REVERTED) {
+                    DurableFiles.deleteTree(cluster.directory(id));
+                    copy(directory.resolve(id), cluster.directory(id));
+                }
+                reused = elect(cluster);
+            }
+            assertThat(reused).isEqualTo(term);
+            for (int i = 0; i < 10; i++) {
+                cluster.submit("new " + i);
+            }
+            for (int i = 0; i < laterElections; i++) {
+                for (String id : REVERTED) {
+                    cluster.stop(id);
+                }
+                elect(cluster);
+            }
+            cluster.start("n3");
+
+            await("the failure", () -> cluster.failures().containsKey("n3"));
+            assertThat(cluster.failures().remove("n3")).hasMessageContaining("term " + term + " was used twice");
+            assertThat(cluster.groupDirectory("n3").resolve(DivergenceGuard.FILE_NAME))
+                    .exists();
+            assertThat(cluster.state("n3").texts()).doesNotContain("new 9");
+            assertThat(cluster.failures()).isEmpty();
+        }
+    }
+
+    private static long elect(LoopbackCluster cluster) throws IOException {
+        for (String id : REVERTED) {
+            cluster.start(id);
+        }
+        ElectionPause.standNow(cluster.node("n1").division(), Duration.ZERO);
+        return cluster.node(cluster.awaitLeader()).status().term();
+    }
+
+    private static void copy(Path from, Path to) throws IOException {
+        try (Stream<Path> files = Files.walk(from)) {
+            for (Path file : files.toList()) {
+                Files.copy(file, to.resolve(from.relativize(file)));
+            }
+        }
+    }
+}
