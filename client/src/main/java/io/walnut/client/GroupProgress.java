@@ -114,6 +114,17 @@ final class GroupProgress {
         return names.contains(LogNames.parent(log));
     }
 
+    /** Asks the cluster if no partition of the topic has done so yet. */
+    boolean mayReadWholeTopicOf(String log) {
+        lock.lock();
+        try {
+            Fetched known = latest.get(LogNames.parent(log));
+            return !(known == null ? fetchedSince(System.nanoTime(), log) : known.boundaries).partial();
+        } finally {
+            lock.unlock();
+        }
+    }
+
     private WalnutException stalled(String log, FindBoundariesResponse.Partition behind) {
         return ClientErrors.unavailable(
                 "log '" + log + "' waits for older records of its keys: group '" + group + "' must reach offset "

@@ -67,8 +67,11 @@ final class LeasedLog {
 
     private void follow() throws Exception {
         ReadOptions rest = ReadOptions.from(processor.cursor());
-        try (LogReader tail =
-                walnut.tail(name(), progress.readsWholeTopicOf(name()) ? rest.asPartOfTopic(() -> true) : rest)) {
+        try (LogReader tail = walnut.tail(
+                name(),
+                progress.readsWholeTopicOf(name())
+                        ? rest.asPartOfTopic(() -> progress.mayReadWholeTopicOf(name()))
+                        : rest)) {
             reader = tail;
             while (isWorking()) {
                 List<StoredRecord> records = new ArrayList<>();

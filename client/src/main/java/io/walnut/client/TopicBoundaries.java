@@ -19,9 +19,10 @@ import org.jspecify.annotations.Nullable;
  * @param partitions by name; only those that have a boundary
  * @param size the number of all partitions
  * @param last the number of the last boundary
+ * @param partial whether this client may not read some partition
  */
-record TopicBoundaries(Map<String, FindBoundariesResponse.Partition> partitions, int size, long last) {
-    static final TopicBoundaries NONE = new TopicBoundaries(Map.of(), 0, 0);
+record TopicBoundaries(Map<String, FindBoundariesResponse.Partition> partitions, int size, long last, boolean partial) {
+    static final TopicBoundaries NONE = new TopicBoundaries(Map.of(), 0, 0, false);
 
     /** The number and the offset of the boundary after the newest records. */
     static final long FUTURE = Long.MAX_VALUE;
@@ -46,7 +47,8 @@ record TopicBoundaries(Map<String, FindBoundariesResponse.Partition> partitions,
         FindBoundariesResponse answer =
                 pinned == null ? caller.call(method, request) : caller.callAt(method, request, pinned);
         answer.getPartitionsList().forEach(partition -> partitions.put(partition.getLog(), partition));
-        return new TopicBoundaries(partitions, answer.getPartitionCount(), answer.getLastBoundary());
+        return new TopicBoundaries(
+                partitions, answer.getPartitionCount(), answer.getLastBoundary(), answer.getPartial());
     }
 
     /** Asks the node that serves a reader, and the leader only if that node cannot tell. A read that accepts stale records needs no leader. */

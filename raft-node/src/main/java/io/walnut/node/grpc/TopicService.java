@@ -267,7 +267,8 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
                     ReadStream.consistency(request.getConsistency()));
             var response = FindBoundariesResponse.newBuilder()
                     .setPartitionCount(all.size())
-                    .setLastBoundary(all.last());
+                    .setLastBoundary(all.last())
+                    .setPartial(all.partial());
             for (TopicOperations.BoundariesAfter found : all.partitions()) {
                 var partition =
                         response.addPartitionsBuilder().setLog(found.log()).setOffset(found.offset());

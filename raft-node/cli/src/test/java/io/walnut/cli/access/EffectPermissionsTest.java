@@ -17,9 +17,11 @@ import io.walnut.cli.access.Effects.Way;
 import io.walnut.client.AppendCondition;
 import io.walnut.client.DeletedLog;
 import io.walnut.client.LogSettings;
+import io.walnut.client.PartitionedLog;
 import io.walnut.client.QueueSettings;
 import io.walnut.client.Record;
 import io.walnut.client.WalnutException;
+import io.walnut.client.Worker;
 import io.walnut.node.net.FreePorts;
 import io.walnut.node.security.SecureCluster;
 import io.walnut.protocol.v1.AccessServiceGrpc;
@@ -33,10 +35,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.kafka.common.TopicPartition;
 import org.junit.jupiter.api.AfterAll;
@@ -93,6 +99,7 @@ class EffectPermissionsTest {
             - {who: "client:user", logs: "gap/*", verbs: [create]}
             - {who: "client:user", logs: "account/7", verbs: [read, delete]}
             - {who: "client:user", logs: ["split/0", mine], verbs: [read, consume, append]}
+            - {who: "client:user", logs: [half/0, half/1, "workers/half"], verbs: [read, consume, append, create]}
             - {who: "client:user", logs: "free-*", verbs: [read, append, consume, create, alter, trim, delete]}
             """);
     private final List<AclEntry> acls = new ArrayList<>();
@@ -356,6 +363,29 @@ class EffectPermissionsTest {
                 .isInstanceOf(WalnutException.PermissionDenied.class)
                 .hasMessageContaining("'split/1'");
         user.java.queue("split/0", "q").create(QueueSettings.DEFAULTS.withoutDeadLetters());
+    }
+
+    @Test
+    void aWorkerThatMayNotReadTheOriginalOfADeleteGetsTheCopy() throws Exception {
+        byte[] key = IntStream.range(0, 100)
+                .mapToObj(number -> ("k" + number).getBytes(UTF_8))
+                .filter(each -> PartitionedLog.partitionOf(each, 3) == 2)
+                .findFirst()
+                .orElseThrow();
+        PartitionedLog topic = admin.java.partitioned("half");
+        topic.create(2, LogSettings.KEEP_ALL.withCompactByKey(true).withMinCompactionLag(Duration.ofDays(1)));
+        var _ = topic.append(Record.of(key, key));
+        topic.grow(3);
+        var _ = topic.append(Record.delete(key));
+
+        BlockingQueue<Boolean> deletes = new LinkedBlockingQueue<>();
+        try (Worker _ = user.java.worker("half", "half").start((_, records) -> {
+            records.forEach(record -> deletes.add(record.isDelete()));
+            return List.of();
+        })) {
+            assertThat(deletes.poll(30, TimeUnit.SECONDS)).isFalse();
+            assertThat(deletes.poll(30, TimeUnit.SECONDS)).isTrue();
+        }
     }
 
     @Test

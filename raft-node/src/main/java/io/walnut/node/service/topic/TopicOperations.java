@@ -68,8 +68,12 @@ public final class TopicOperations {
     /** The boundaries of a partition that follow an offset. */
     public record BoundariesAfter(String log, long offset, List<Boundaries.Boundary> ends) {}
 
-    /** The size of a topic, the number of its last boundary, and the boundaries of its partitions. */
-    public record FoundBoundaries(int size, long last, List<BoundariesAfter> partitions) {}
+    /**
+     * The size of a topic, the number of its last boundary, and the boundaries of its partitions.
+     *
+     * @param partial whether the caller may not read some partition
+     */
+    public record FoundBoundaries(int size, long last, List<BoundariesAfter> partitions, boolean partial) {}
 
     public TopicOperations(
             LogReplica replica,
@@ -280,22 +284,25 @@ public final class TopicOperations {
             KnownTopic topic = replica.topics().of(log).orElse(null);
             List<BoundariesAfter> found = new ArrayList<>();
             if (topic == null) {
-                return new FoundBoundaries(0, 0, found);
+                return new FoundBoundaries(0, 0, found, false);
             }
             call.reserve((long) RequestMemory.PARTITION_BYTES * topic.partitions());
             List<Boundaries> all = replica.topics().boundaries(topic.name());
+            boolean partial = false;
             for (int number = 0; number < all.size(); number++) {
                 String name = topic.partition(number);
                 long offset = cursor.isEmpty() ? 0 : cursorOrStart(name, cursor);
                 List<Boundaries.Boundary> ends = all.get(number).ends().stream()
                         .filter(boundary -> boundary.endOffset() > offset)
                         .toList();
-                if (!ends.isEmpty() && call.may(ServiceOperation.READ, name)) {
+                if (!call.may(ServiceOperation.READ, name)) {
+                    partial = true;
+                } else if (!ends.isEmpty()) {
                     found.add(new BoundariesAfter(name, offset, ends));
                 }
             }
             return new FoundBoundaries(
-                    all.size(), all.isEmpty() ? 0 : all.getFirst().last(), found);
+                    all.size(), all.isEmpty() ? 0 : all.getFirst().last(), found, partial);
         });
     }
 
