@@ -192,7 +192,8 @@ final class BatchSender {
 
     private void judge(ModelRecord record, WrittenRecord before, int sequenceBefore) {
         // errors.md: after an undelete, "A sequence from before is refused." The transaction can then only abort.
-        // upgrades.md: before version 6, the first records to a new name "fail with POLICY_VIOLATION".
+        // upgrades.md: before version 6, the first records to a new name "fail with POLICY_VIOLATION". Bug:
+        // rename-keeps-sequences.
         boolean refused = (transactionalId != null || scene.model.returns.wasRenamedInVersion5(record.log))
                 && scene.model.returns.mayRefuseAppend(
                         record.log.name, producer.producerId(), producer.epoch(), sequenceBefore);

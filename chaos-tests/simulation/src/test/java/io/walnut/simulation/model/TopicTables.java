@@ -8,7 +8,8 @@ import java.util.stream.Stream;
 public record TopicTables(Model model) {
     /**
      * partitions.md: "Once a trim of a record has begun, they may skip the older values of its key", and "may also skip the old values of a key
-     * that has moved and was deleted" after the changes listed there. Bugs: reader-skips-every-older-value, reader-skips-values-before-any-copy.
+     * that has moved and was deleted" after the changes listed there. Bugs: reader-skips-every-older-value, reader-skips-values-before-any-copy,
+     * reader-skips-a-value-with-any-successor.
      */
     boolean maySkip(ModelRecord value, long sinceIndex) {
         return isValue(value)
