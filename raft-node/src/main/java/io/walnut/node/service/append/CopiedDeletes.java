@@ -8,6 +8,7 @@ import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.MalformedRecordException;
@@ -57,14 +58,14 @@ final class CopiedDeletes {
             LogInfo log = replica.find(batch.log()).orElseThrow(() -> ServiceException.deleted(batch.log()));
             Set<ByteBuffer> keys = deleted.getOrDefault(log.name(), Set.of());
             List<Boundaries.Boundary> ends = replica.logs().boundaries(log.id()).ends();
-            Set<ByteBuffer> late = UnstableValues.keysWithValue(
-                    replica, log, ends.isEmpty() ? 0 : ends.getLast().endOffset(), keys, deadlineNanos);
+            long boundary = ends.isEmpty() ? 0 : ends.getLast().endOffset();
+            Set<ByteBuffer> late = UnstableValues.keysWithValue(replica, log, boundary, keys, deadlineNanos);
             for (ByteBuffer key : keys) {
                 int home = KeyPartitions.home(key, batch.routedBy() > 0 ? batch.routedBy() : topic.partitions());
                 if (home != LogName.partitionNumber(log.name())
                         && deleted.getOrDefault(topic.partition(home), Set.of()).contains(key)
                         && replica.logs().policy(log.id()).compactByKey()
-                        && !hasValueAfterLastBoundary(replica, log, key, deadlineNanos)) {
+                        && !hasValueFrom(replica, log, boundary, key, deadlineNanos)) {
                     if (late.contains(key)) {
                         throw UnstableValues.undecided(log.name());
                     }
@@ -90,12 +91,11 @@ final class CopiedDeletes {
         }
     }
 
-    private static boolean hasValueAfterLastBoundary(
-            LogReplica replica, LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException {
-        Boundaries boundaries = replica.logs().boundaries(log.id());
-        return replica.newestRecord(log, key.duplicate(), deadlineNanos)
-                .filter(value -> boundaries.after(value.baseOffset()).equals(Boundaries.Boundary.FUTURE))
-                .isPresent();
+    /** Asks the index first, because reading a record takes its whole batch. */
+    private static boolean hasValueFrom(
+            LogReplica replica, LogInfo log, long offset, ByteBuffer key, long deadlineNanos) throws ServiceException {
+        return replica.newestOffsets(log, List.of(KeyHash.of(key)), deadlineNanos)[0] >= offset
+                && replica.newestRecord(log, key.duplicate(), deadlineNanos).isPresent();
     }
 
     boolean concerns(NewBatch batch) {
