@@ -56,16 +56,20 @@ final class CopiedDeletes {
             KnownTopic topic = each.getValue();
             NewBatch batch = each.getKey();
             LogInfo log = replica.find(batch.log()).orElseThrow(() -> ServiceException.deleted(batch.log()));
-            Set<ByteBuffer> keys = deleted.getOrDefault(log.name(), Set.of());
-            List<Boundaries.Boundary> ends = replica.logs().boundaries(log.id()).ends();
-            long boundary = ends.isEmpty() ? 0 : ends.getLast().endOffset();
-            Set<ByteBuffer> late = UnstableValues.keysWithValue(replica, log, boundary, keys, deadlineNanos);
-            for (ByteBuffer key : keys) {
+            Set<ByteBuffer> copies = new HashSet<>();
+            for (ByteBuffer key : deleted.getOrDefault(log.name(), Set.of())) {
                 int home = KeyPartitions.home(key, batch.routedBy() > 0 ? batch.routedBy() : topic.partitions());
                 if (home != LogName.partitionNumber(log.name())
                         && deleted.getOrDefault(topic.partition(home), Set.of()).contains(key)
-                        && replica.logs().policy(log.id()).compactByKey()
-                        && !hasValueFrom(replica, log, boundary, key, deadlineNanos)) {
+                        && replica.logs().policy(log.id()).compactByKey()) {
+                    copies.add(key);
+                }
+            }
+            List<Boundaries.Boundary> ends = replica.logs().boundaries(log.id()).ends();
+            long boundary = ends.isEmpty() ? 0 : ends.getLast().endOffset();
+            Set<ByteBuffer> late = UnstableValues.keysWithValue(replica, log, boundary, copies, deadlineNanos);
+            for (ByteBuffer key : copies) {
+                if (!hasValueFrom(replica, log, boundary, key, deadlineNanos)) {
                     if (late.contains(key)) {
                         throw UnstableValues.undecided(log.name());
                     }

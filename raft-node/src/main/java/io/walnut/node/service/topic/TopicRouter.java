@@ -1,5 +1,6 @@
 package io.walnut.node.service.topic;
 
+import com.google.common.collect.Maps;
 import com.google.common.primitives.Ints;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyPartitions;
@@ -356,7 +357,7 @@ public final class TopicRouter {
         Set<Integer> always = repeatable ? new HashSet<>(route.partitions()) : Set.of();
         List<TopicRoute.Copy> copies = new ArrayList<>();
         long[] bytes = {0};
-        Map<Integer, Set<ByteBuffer>> unstable = unstableValues(topic, items, deadlineNanos);
+        Map<Integer, Set<ByteBuffer>> unstable = unstableValues(topic, route, items, deadlineNanos);
         items.each((record, _) -> {
             ByteBuffer key = record.key();
             if (!record.deletes() || key == null) {
@@ -403,21 +404,24 @@ public final class TopicRouter {
         return hidden;
     }
 
-    /** Returns the deleted keys that have a value behind an open transaction, by partition. */
-    private Map<Integer, Set<ByteBuffer>> unstableValues(KnownTopic topic, RecordItems items, long deadlineNanos)
-            throws ServiceException {
-        Set<ByteBuffer> deleted = new HashSet<>();
+    /** Returns the deleted keys that have a value behind an open transaction, by partition. Leaves out the partition of each delete. */
+    private Map<Integer, Set<ByteBuffer>> unstableValues(
+            KnownTopic topic, TopicRoute route, RecordItems items, long deadlineNanos) throws ServiceException {
+        Map<ByteBuffer, Integer> deleted = new HashMap<>();
         items.each((record, _) -> {
             ByteBuffer key = record.key();
             if (record.deletes() && key != null) {
-                deleted.add(key);
+                deleted.put(key, route.partitions().get(record.ordinal()));
             }
         });
         Map<Integer, Set<ByteBuffer>> found = new HashMap<>();
         for (int partition = 0; topic.partitions() > 1 && partition < topic.partitions(); partition++) {
             LogInfo log = keys.partition(topic, partition);
             if (replica.stableOffset(log) < log.endOffset()) {
-                found.put(partition, UnstableValues.keysWithValue(replica, log, 0, deleted, deadlineNanos));
+                int number = partition;
+                Set<ByteBuffer> others = Set.copyOf(
+                        Maps.filterValues(deleted, own -> own != number).keySet());
+                found.put(partition, UnstableValues.keysWithValue(replica, log, 0, others, deadlineNanos));
             }
         }
         return found;
