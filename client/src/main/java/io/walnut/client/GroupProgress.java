@@ -114,15 +114,9 @@ final class GroupProgress {
         return names.contains(LogNames.parent(log));
     }
 
-    /** Asks the cluster if no partition of the topic has done so yet. */
+    /** Asks the cluster, because the topic may have grown beyond the rights of this client. */
     boolean mayReadWholeTopicOf(String log) {
-        lock.lock();
-        try {
-            Fetched known = latest.get(LogNames.parent(log));
-            return !(known == null ? fetchedSince(System.nanoTime(), log) : known.boundaries).partial();
-        } finally {
-            lock.unlock();
-        }
+        return !fetchedSince(System.nanoTime(), log).partial();
     }
 
     private WalnutException stalled(String log, FindBoundariesResponse.Partition behind) {

@@ -81,6 +81,7 @@ final class ReceivedRecords {
         Queue<CompactedRange> compacted = new ArrayDeque<>(message.getCompactedList());
         BitSet superseded = BitSet.valueOf(message.getSuperseded().asReadOnlyByteBuffer());
         int number = 0;
+        Boolean skips = null; // asked at most once for a message, because that can take a call
         for (StoredBatch batch : message.getBatchesList()) {
             advance(batch.getBaseOffset(), compacted, endpoint);
             Set<Long> notOfTopic = new HashSet<>();
@@ -88,11 +89,14 @@ final class ReceivedRecords {
             superseded.get(number, number + decoded.size()).stream()
                     .forEach(ordinal -> notOfTopic.add(batch.getBaseOffset() + ordinal));
             number += decoded.size();
-            boolean skips = !notOfTopic.isEmpty() && options.readsWholeTopic();
+            if (skips == null && !notOfTopic.isEmpty()) {
+                skips = options.readsWholeTopic();
+            }
             for (StoredRecord record : decoded) {
                 if (record.offset() == next && !isComplete()) {
                     next++;
-                    if ((!filtered || matches(record)) && !(skips && notOfTopic.contains(record.offset()))) {
+                    if ((!filtered || matches(record))
+                            && !(Boolean.TRUE.equals(skips) && notOfTopic.contains(record.offset()))) {
                         records.add(record);
                         wanted--;
                     }

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param partitions by name; only those that have a boundary
  * @param size the number of all partitions
  * @param last the number of the last boundary
- * @param partial whether this client may not read some partition
+ * @param partial whether this client may not read some partition, or may not lease the cursor there
  */
 record TopicBoundaries(Map<String, FindBoundariesResponse.Partition> partitions, int size, long last, boolean partial) {
     static final TopicBoundaries NONE = new TopicBoundaries(Map.of(), 0, 0, false);

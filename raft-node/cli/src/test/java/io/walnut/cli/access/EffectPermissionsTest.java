@@ -53,6 +53,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * An effect needs the same rights, whichever protocol or command causes it. Each cell of {@link Effects} is checked in three ways: its rights
@@ -99,7 +101,8 @@ class EffectPermissionsTest {
             - {who: "client:user", logs: "gap/*", verbs: [create]}
             - {who: "client:user", logs: "account/7", verbs: [read, delete]}
             - {who: "client:user", logs: ["split/0", mine], verbs: [read, consume, append]}
-            - {who: "client:user", logs: [half/0, half/1, "workers/half"], verbs: [read, consume, append, create]}
+            - {who: "client:user", logs: [half/0, half/1, most/0, most/1, workers/half, workers/most], verbs: [read, consume, create]}
+            - {who: "client:user", logs: most/2, verbs: [read]}
             - {who: "client:user", logs: "free-*", verbs: [read, append, consume, create, alter, trim, delete]}
             """);
     private final List<AclEntry> acls = new ArrayList<>();
@@ -365,25 +368,28 @@ class EffectPermissionsTest {
         user.java.queue("split/0", "q").create(QueueSettings.DEFAULTS.withoutDeadLetters());
     }
 
-    @Test
-    void aWorkerThatMayNotReadTheOriginalOfADeleteGetsTheCopy() throws Exception {
+    /** The user may read the third partition of "most", but may not consume it. */
+    @ParameterizedTest
+    @ValueSource(strings = {"half", "most"})
+    void aWorkerThatCannotGetTheOriginalOfADeleteGetsTheCopy(String name) throws Exception {
         byte[] key = IntStream.range(0, 100)
                 .mapToObj(number -> ("k" + number).getBytes(UTF_8))
                 .filter(each -> PartitionedLog.partitionOf(each, 3) == 2)
                 .findFirst()
                 .orElseThrow();
-        PartitionedLog topic = admin.java.partitioned("half");
-        topic.create(2, LogSettings.KEEP_ALL.withCompactByKey(true).withMinCompactionLag(Duration.ofDays(1)));
+        PartitionedLog topic = admin.java.partitioned(name);
+        topic.create(1, LogSettings.KEEP_ALL.withCompactByKey(true).withMinCompactionLag(Duration.ofDays(1)));
         var _ = topic.append(Record.of(key, key));
-        topic.grow(3);
-        var _ = topic.append(Record.delete(key));
+        topic.grow(2);
 
         BlockingQueue<Boolean> deletes = new LinkedBlockingQueue<>();
-        try (Worker _ = user.java.worker("half", "half").start((_, records) -> {
+        try (Worker _ = user.java.worker(name, name).start((_, records) -> {
             records.forEach(record -> deletes.add(record.isDelete()));
             return List.of();
         })) {
             assertThat(deletes.poll(30, TimeUnit.SECONDS)).isFalse();
+            topic.grow(3);
+            var _ = topic.append(Record.delete(key));
             assertThat(deletes.poll(30, TimeUnit.SECONDS)).isTrue();
         }
     }

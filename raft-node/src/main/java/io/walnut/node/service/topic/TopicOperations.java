@@ -71,7 +71,7 @@ public final class TopicOperations {
     /**
      * The size of a topic, the number of its last boundary, and the boundaries of its partitions.
      *
-     * @param partial whether the caller may not read some partition
+     * @param partial whether the caller may not read some partition, or may not lease the cursor there
      */
     public record FoundBoundaries(int size, long last, List<BoundariesAfter> partitions, boolean partial) {}
 
@@ -295,9 +295,9 @@ public final class TopicOperations {
                 List<Boundaries.Boundary> ends = all.get(number).ends().stream()
                         .filter(boundary -> boundary.endOffset() > offset)
                         .toList();
-                if (!call.may(ServiceOperation.READ, name)) {
-                    partial = true;
-                } else if (!ends.isEmpty()) {
+                boolean readable = call.may(ServiceOperation.READ, name);
+                partial |= !readable || (!cursor.isEmpty() && !call.may(ServiceOperation.LEASE_CURSOR, name));
+                if (readable && !ends.isEmpty()) {
                     found.add(new BoundariesAfter(name, offset, ends));
                 }
             }
