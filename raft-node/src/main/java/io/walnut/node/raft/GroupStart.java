@@ -202,8 +202,8 @@ final class GroupStart {
                         .map(TakeoverMark::oldGroup)
                         .orElse(null)));
         interceptors.addAll(members.interceptors());
-        interceptors.add(
-                new DivergenceGuard(options.groupDirectory(), lostEntries, storage.fingerprints::of, watchdog::fail));
+        interceptors.add(new DivergenceGuard(
+                options.groupDirectory(), lostEntries, storage.terms.fingerprints::of, watchdog::fail));
         interceptors.add(ExpiryClock.answers(() -> Optional.ofNullable(clock)));
         interceptors.add(AccessFilePoll.answers(options.access()));
         interceptors.add(skipping.answers());

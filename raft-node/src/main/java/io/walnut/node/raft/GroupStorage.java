@@ -62,8 +62,7 @@ public final class GroupStorage implements StateStorage {
 
     private final SnapshotStore snapshots;
     private final Damage damage;
-    private final TermHistory terms;
-    final TermFingerprints fingerprints;
+    final TermHistory terms;
     private final StorageMaintenance maintenance;
 
     private volatile @Nullable Wal wal;
@@ -102,7 +101,6 @@ public final class GroupStorage implements StateStorage {
         this.snapshots = new SnapshotStore(directory);
         this.damage = new Damage(directory.resolve("wal").toString());
         this.terms = new TermHistory(directory);
-        this.fingerprints = new TermFingerprints(directory);
         this.maintenance = new StorageMaintenance(damage);
         snapshots.onSuspect(damage::suspect);
         snapshots.keepForBackups(this::keptForBackups);
@@ -121,7 +119,6 @@ public final class GroupStorage implements StateStorage {
         wal = opened;
         try {
             terms.open(opened.endLsn());
-            fingerprints.open();
             loadLatest().ifPresent(onLoaded);
             if (damage.isRepairable()) {
                 VoteStore.recover(
@@ -136,7 +133,7 @@ public final class GroupStorage implements StateStorage {
                     groupId,
                     seam -> WalRaftLog.create(seam, storage, server.getProperties(), opened, snapshots, damage));
             log = (WalRaftLog) division.getRaftLog();
-            log().acknowledgedEntries().setTerms(terms, fingerprints::latest);
+            log().acknowledgedEntries().setTerms(terms);
             onLogInstalled.accept(division);
             opened.bypassPageCacheWhile(log()::tryBypassPageCache);
             opened.overlapWritesAfter(SharedSync.GAP);
@@ -255,18 +252,16 @@ public final class GroupStorage implements StateStorage {
     @Override
     public void recordTerm(TermIndex previous, TermIndex next) {
         terms.applied(previous, next);
-        fingerprints.applied(previous, next);
     }
 
     @Override
     public void recordCommand(long term, long index, ByteBuffer command) {
-        fingerprints.applied(term, index, command);
+        terms.fingerprints.applied(term, index, command);
     }
 
     /** A failure must not prevent a snapshot, which may be needed to free space. The maintenance thread retries and reports it. */
     @Override
     public void storeTerms() {
-        fingerprints.store();
         try {
             if (damage.isRepairable()) {
                 terms.store();

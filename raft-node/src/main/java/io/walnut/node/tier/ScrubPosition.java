@@ -1,6 +1,6 @@
 package io.walnut.node.tier;
 
-import io.walnut.node.raft.clean.ProgressFile;
+import io.walnut.node.raft.storage.ProgressFile;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.archive.PackId;
 import java.nio.file.Path;

@@ -200,7 +200,7 @@ class DivergedLeaderTest {
                 });
     }
 
-    private static PeerCall withoutTerms(PeerCall call, AppendEntriesRequestProto request) {
+    static PeerCall withoutTerms(PeerCall call, AppendEntriesRequestProto request) {
         var bare = request.toBuilder()
                 .setUnknownFields(UnknownFieldSet.getDefaultInstance())
                 .build();

@@ -3,14 +3,17 @@ package io.walnut.node.raft;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DivergenceGuard;
 import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.raft.vote.LeaderFields;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.server.impl.ElectionPause;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,10 +28,18 @@ class ReusedTermTest {
     @TempDir
     Path directory;
 
+    /** Until a leader sees that n3 answers, and so describes only its latest terms. */
+    private volatile boolean ignoresFirstTerms;
+
+    /** A member that was killed may lack the file, and learns its fingerprints only when it has replayed its log. */
     @ParameterizedTest
-    @CsvSource({"false, 0", "true, 0", "true, 1"})
-    void theThirdMemberStops(boolean hasSnapshot, int laterElections) throws IOException {
-        try (var cluster = LoopbackCluster.started(directory.resolve("cluster"), 3)) {
+    @CsvSource({"false, 0, false", "true, 0, false", "true, 1, false", "false, 5, true"})
+    void theThirdMemberStops(boolean hasSnapshot, int laterElections, boolean learnsLate) throws IOException {
+        try (var cluster = LoopbackCluster.started(
+                directory.resolve("cluster"),
+                3,
+                options -> options.withPeerCalls(
+                        List.of((call, next) -> next.handle(options.nodeId().equals("n3") ? received(call) : call))))) {
             cluster.submit("kept");
             cluster.awaitEqual();
             for (String id : cluster.ids()) {
@@ -67,15 +78,28 @@ class ReusedTermTest {
                 }
                 elect(cluster);
             }
+            ignoresFirstTerms = learnsLate;
             cluster.start("n3");
 
             await("the failure", () -> cluster.failures().containsKey("n3"));
             assertThat(cluster.failures().remove("n3")).hasMessageContaining("term " + term + " was used twice");
             assertThat(cluster.groupDirectory("n3").resolve(DivergenceGuard.FILE_NAME))
                     .exists();
-            assertThat(cluster.state("n3").texts()).doesNotContain("new 9");
+            if (!learnsLate) {
+                assertThat(cluster.state("n3").texts()).doesNotContain("new 9");
+            }
             assertThat(cluster.failures()).isEmpty();
         }
+    }
+
+    private PeerCall received(PeerCall call) {
+        if (!ignoresFirstTerms || !(call.request() instanceof AppendEntriesRequestProto request)) {
+            return call;
+        }
+        LeaderFields.of(request)
+                .filter(fields -> fields.fingerprints().size() == 4)
+                .ifPresent(_ -> ignoresFirstTerms = false);
+        return DivergedLeaderTest.withoutTerms(call, request);
     }
 
     private static long elect(LoopbackCluster cluster) throws IOException {

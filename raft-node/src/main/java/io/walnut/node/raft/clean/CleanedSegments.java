@@ -1,5 +1,6 @@
 package io.walnut.node.raft.clean;
 
+import io.walnut.node.raft.storage.ProgressFile;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.Wal;

@@ -1,9 +1,9 @@
 package io.walnut.node.raft.repair;
 
 import io.walnut.node.raft.clean.LiveEntries;
-import io.walnut.node.raft.clean.ProgressFile;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.storage.Damage;
+import io.walnut.node.raft.storage.ProgressFile;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.Wal;

@@ -1,7 +1,7 @@
 package io.walnut.node.raft.repair;
 
-import io.walnut.node.raft.clean.ProgressFile;
 import io.walnut.node.raft.storage.Damage;
+import io.walnut.node.raft.storage.ProgressFile;
 import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.Wal;
 import java.nio.file.Path;

@@ -2,11 +2,8 @@ package io.walnut.node.raft.storage;
 
 import io.walnut.node.raft.vote.LeaderFields;
 import io.walnut.node.raft.vote.LostEntryDetector;
-import io.walnut.node.raft.vote.TermFingerprint;
 import java.io.IOException;
-import java.util.List;
 import java.util.Objects;
-import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -25,7 +22,6 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
     private final LongSupplier term;
     private volatile @Nullable LostEntryDetector detector;
     private volatile @Nullable TermHistory terms;
-    private volatile IntFunction<List<TermFingerprint>> fingerprints = _ -> List.of();
     private volatile boolean dropping;
 
     AcknowledgedEntries(
@@ -77,10 +73,9 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
         detector = current;
     }
 
-    /** Sets the sources of {@link LeaderFields#termChanges} and {@link LeaderFields#fingerprints}. */
-    public void setTerms(TermHistory history, IntFunction<List<TermFingerprint>> latest) {
+    /** Sets the source of {@link LeaderFields#termChanges} and {@link LeaderFields#fingerprints}. */
+    public void setTerms(TermHistory history) {
         terms = history;
-        fingerprints = latest;
     }
 
     boolean forbidsReplacing(long index) {
@@ -123,7 +118,7 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
             TermHistory history = terms;
             LeaderFields fields = current.fieldsFor(follower, matched, last);
             if (termCount > 0 && history != null) {
-                fields = fields.withTerms(history.latest(2 * termCount), fingerprints.apply(termCount));
+                fields = fields.withTerms(history.latest(2 * termCount), history.fingerprints.latest(termCount));
             }
             return fields.addTo(request);
         } catch (IllegalStateException e) {

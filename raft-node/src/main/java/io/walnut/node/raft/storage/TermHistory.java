@@ -40,6 +40,9 @@ public final class TermHistory {
     private static final int HEAD_BYTES = 8;
     private static final int ENTRY_BYTES = 16;
 
+    /** They are read, recorded and stored together with the history. */
+    public final TermFingerprints fingerprints;
+
     private final Path file;
     /** Held while the file is written, so that the thread that applies entries does not wait for the disk. */
     private final Object writing = new Object();
@@ -50,6 +53,7 @@ public final class TermHistory {
 
     public TermHistory(Path groupDirectory) {
         this.file = groupDirectory.resolve(FILE_NAME);
+        this.fingerprints = new TermFingerprints(groupDirectory);
     }
 
     /**
@@ -57,6 +61,7 @@ public final class TermHistory {
      * then commits other entries at their indexes.
      */
     public void open(long logEnd) throws IOException {
+        fingerprints.open();
         boolean cut;
         synchronized (this) {
             try {
@@ -93,6 +98,7 @@ public final class TermHistory {
 
     /** Records two entries that were applied one after the other, if their terms differ. Does no I/O. */
     public void applied(TermIndex previous, TermIndex next) {
+        fingerprints.applied(previous, next);
         if (previous.getIndex() >= 0 && previous.getTerm() < next.getTerm()) {
             add(previous);
             add(next);
@@ -120,6 +126,7 @@ public final class TermHistory {
 
     /** Writes the file if the history has changed. Durable on return. */
     public void store() throws IOException {
+        fingerprints.store();
         synchronized (writing) {
             ByteBuffer bytes;
             synchronized (this) {

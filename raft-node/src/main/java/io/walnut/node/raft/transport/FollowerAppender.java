@@ -1,5 +1,6 @@
 package io.walnut.node.raft.transport;
 
+import io.walnut.node.raft.storage.TermFingerprints;
 import io.walnut.node.raft.storage.WalRaftLog;
 import java.util.Comparator;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -22,9 +23,6 @@ import org.jspecify.annotations.Nullable;
  * count the follower of a replaced appender for commits.
  */
 final class FollowerAppender extends LogAppenderBase {
-    /** How many terms a request describes while the follower does not answer, and so may have been away for long. */
-    private static final int TERMS_FOR_ABSENT = 256;
-
     final long term;
     final PeerTransport transport;
     final Heartbeats heartbeats;
@@ -98,7 +96,7 @@ final class FollowerAppender extends LogAppenderBase {
      * Creates a request for {@code count} entries, which are sent beside it. They must have been read before.
      *
      * @param full whether to add the commit indexes of all members, and what the follower needs to notice that it has lost entries
-     * @param terms how many of the latest terms a full request describes to a follower that answers
+     * @param terms how many of the latest terms a full request describes to a follower that answers. Any other gets all
      * @throws IllegalStateException if the term has changed, so that the entries may be those of another leader
      */
     AppendEntriesRequestProto request(@Nullable TermIndex previous, int count, boolean full, int terms) {
@@ -121,7 +119,7 @@ final class FollowerAppender extends LogAppenderBase {
                                 request.build(),
                                 getFollowerId().toString(),
                                 entries.matched(),
-                                heartbeats.answers() ? terms : TERMS_FOR_ABSENT)
+                                heartbeats.answers() ? terms : TermFingerprints.MAX_TERMS)
                 : request.build();
         if (getServer().getInfo().getCurrentTerm() != term) { // last, because it vouches for everything read before
             throw new IllegalStateException("term " + term + " has ended");

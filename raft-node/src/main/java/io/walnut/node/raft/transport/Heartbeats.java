@@ -1,6 +1,7 @@
 package io.walnut.node.raft.transport;
 
 import io.walnut.node.raft.clock.ClusterClock;
+import io.walnut.node.raft.storage.TermFingerprints;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.wal.logs.StateVersion;
 import java.time.Duration;
@@ -25,9 +26,12 @@ final class Heartbeats {
     private static final int MAX_UNANSWERED = 4;
     /** A regular heartbeat describes this many terms, because either side may have applied their first entries only now. */
     private static final int REGULAR_TERMS = 4;
+    /** One in so many describes all terms, because either side may have replayed older ones since its start. */
+    private static final int BEATS_PER_HISTORY = 8;
 
     private final FollowerAppender appender;
     private final AtomicBoolean wanted = new AtomicBoolean();
+    private long beats;
     private long sent;
     private long answered;
     private volatile long confirmed;
@@ -51,7 +55,7 @@ final class Heartbeats {
         if (appender.isRunning()) {
             appender.transport.control.after(
                     Duration.ofMillis(appender.getServer().properties().minRpcTimeoutMs() / 2), this::beat);
-            send(REGULAR_TERMS);
+            send(++beats % BEATS_PER_HISTORY == 0 ? TermFingerprints.MAX_TERMS : REGULAR_TERMS);
             appender.getLeaderState().checkHealth(appender.getFollower());
         }
     }

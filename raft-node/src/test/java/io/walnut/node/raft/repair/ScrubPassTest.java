@@ -3,7 +3,7 @@ package io.walnut.node.raft.repair;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.raft.UnsyncedWal;
-import io.walnut.node.raft.clean.ProgressFile;
+import io.walnut.node.raft.storage.ProgressFile;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles.Part;
 import java.io.IOException;

@@ -1,4 +1,4 @@
-package io.walnut.node.raft.clean;
+package io.walnut.node.raft.storage;
 
 import io.walnut.node.raft.vote.DurableFiles;
 import java.io.IOException;

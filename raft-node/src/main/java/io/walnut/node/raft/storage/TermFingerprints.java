@@ -1,8 +1,7 @@
-package io.walnut.node.raft;
+package io.walnut.node.raft.storage;
 
 import com.google.common.collect.ImmutableList;
 import com.google.common.primitives.Longs;
-import io.walnut.node.raft.clean.ProgressFile;
 import io.walnut.node.raft.vote.TermFingerprint;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -17,8 +16,8 @@ import org.jspecify.annotations.Nullable;
  * The fingerprints of the latest terms whose first entries this member has applied. Stored in the file {@code fingerprints}, which may
  * be missing or incomplete. One thread at a time reports the applied entries; the other methods are thread-safe.
  */
-final class TermFingerprints {
-    static final int MAX_TERMS = 256;
+public final class TermFingerprints {
+    public static final int MAX_TERMS = 256;
 
     private final ProgressFile file;
     private final NavigableMap<Long, TermFingerprint> byTerm = new ConcurrentSkipListMap<>();
@@ -47,7 +46,7 @@ final class TermFingerprints {
     }
 
     /** Leaves the position of the buffer as it is. */
-    void applied(long term, long index, ByteBuffer command) {
+    public void applied(long term, long index, ByteBuffer command) {
         TermFingerprint known = growing;
         if (known != null
                 && known.term() == term
@@ -72,8 +71,8 @@ final class TermFingerprints {
         growing = fingerprint.checksums().size() < TermFingerprint.MAX_CHECKSUMS ? fingerprint : null;
     }
 
-    @Nullable
-    TermFingerprint of(long term) {
+    /** Returns null if this member has not seen the term begin, or has forgotten it. */
+    public @Nullable TermFingerprint of(long term) {
         return byTerm.get(term);
     }
 
