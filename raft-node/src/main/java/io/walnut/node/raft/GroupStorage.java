@@ -286,12 +286,14 @@ public final class GroupStorage implements StateStorage {
 
     @Override
     public void beforeInstall() throws IOException {
+        terms.fingerprints.clear();
         snapshots.beforeInstall();
     }
 
     @Override
     public Optional<SnapshotPoint> loadInstalled() throws IOException {
         snapshots.awaitInstalled();
+        terms.fingerprints.clear(); // again, because entries were applied until now
         return loadLatest();
     }
 

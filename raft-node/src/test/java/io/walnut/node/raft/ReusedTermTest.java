@@ -3,6 +3,7 @@ package io.walnut.node.raft;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DivergenceGuard;
 import io.walnut.node.raft.vote.DurableFiles;
@@ -16,6 +17,7 @@ import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.server.impl.ElectionPause;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -35,43 +37,8 @@ class ReusedTermTest {
     @ParameterizedTest
     @CsvSource({"false, 0, false", "true, 0, false", "true, 1, false", "false, 5, true"})
     void theThirdMemberStops(boolean hasSnapshot, int laterElections, boolean learnsLate) throws IOException {
-        try (var cluster = LoopbackCluster.started(
-                directory.resolve("cluster"),
-                3,
-                options -> options.withPeerCalls(
-                        List.of((call, next) -> next.handle(options.nodeId().equals("n3") ? received(call) : call))))) {
-            cluster.submit("kept");
-            cluster.awaitEqual();
-            for (String id : cluster.ids()) {
-                cluster.stop(id);
-            }
-            for (String id : REVERTED) {
-                copy(cluster.directory(id), directory.resolve(id));
-            }
-            long term = elect(cluster);
-            cluster.start("n3");
-            cluster.submit("lost");
-            cluster.awaitEqual();
-            if (hasSnapshot) {
-                cluster.node("n3").takeSnapshot();
-            }
-            cluster.stop("n3");
-
-            long reused = 0;
-            for (int attempt = 0; attempt < 5 && reused != term; attempt++) { // a split vote skips a term
-                for (String id : REVERTED) {
-                    cluster.stop(id);
-                }
-                for (String id : REVERTED) {
-                    DurableFiles.deleteTree(cluster.directory(id));
-                    copy(directory.resolve(id), cluster.directory(id));
-                }
-                reused = elect(cluster);
-            }
-            assertThat(reused).isEqualTo(term);
-            for (int i = 0; i < 10; i++) {
-                cluster.submit("new " + i);
-            }
+        try (var cluster = start()) {
+            long term = reuseTerm(cluster, hasSnapshot);
             for (int i = 0; i < laterElections; i++) {
                 for (String id : REVERTED) {
                     cluster.stop(id);
@@ -90,6 +57,77 @@ class ReusedTermTest {
             }
             assertThat(cluster.failures()).isEmpty();
         }
+    }
+
+    @Test
+    void aMemberThatHasMissedTheDifferenceAndInstalledASnapshotAgreesWithTheOthers() throws IOException {
+        try (var cluster = start()) {
+            reuseTerm(cluster, true);
+            for (int i = 0; i < 20; i++) {
+                cluster.submit("later " + i);
+            }
+            cluster.awaitEqual();
+            for (String id : REVERTED) {
+                ((WalRaftLog) cluster.node(id).division().getRaftLog())
+                        .purgeAllBefore(cluster.node(id).takeSnapshot());
+            }
+            ignoresFirstTerms = true; // for good, because the leader has fewer than four terms
+            cluster.start("n3");
+            cluster.awaitEqual();
+            cluster.stop("n3");
+
+            ignoresFirstTerms = false;
+            cluster.start("n3");
+            cluster.submit("last");
+            cluster.awaitEqual();
+            assertThat(cluster.state("n3").texts()).contains("new 9").doesNotContain("lost");
+            assertThat(cluster.failures()).isEmpty();
+        }
+    }
+
+    private LoopbackCluster start() throws IOException {
+        return LoopbackCluster.started(
+                directory.resolve("cluster"),
+                3,
+                options -> options.withPeerCalls(
+                        List.of((call, next) -> next.handle(options.nodeId().equals("n3") ? received(call) : call))));
+    }
+
+    /** Returns the term. The member n3 has its first use, and is stopped. */
+    private long reuseTerm(LoopbackCluster cluster, boolean hasSnapshot) throws IOException {
+        cluster.submit("kept");
+        cluster.awaitEqual();
+        for (String id : cluster.ids()) {
+            cluster.stop(id);
+        }
+        for (String id : REVERTED) {
+            copy(cluster.directory(id), directory.resolve(id));
+        }
+        long term = elect(cluster);
+        cluster.start("n3");
+        cluster.submit("lost");
+        cluster.awaitEqual();
+        if (hasSnapshot) {
+            cluster.node("n3").takeSnapshot();
+        }
+        cluster.stop("n3");
+
+        long reused = 0;
+        for (int attempt = 0; attempt < 5 && reused != term; attempt++) { // a split vote skips a term
+            for (String id : REVERTED) {
+                cluster.stop(id);
+            }
+            for (String id : REVERTED) {
+                DurableFiles.deleteTree(cluster.directory(id));
+                copy(directory.resolve(id), cluster.directory(id));
+            }
+            reused = elect(cluster);
+        }
+        assertThat(reused).isEqualTo(term);
+        for (int i = 0; i < 10; i++) {
+            cluster.submit("new " + i);
+        }
+        return term;
     }
 
     private PeerCall received(PeerCall call) {

@@ -32,9 +32,17 @@ public final class TermFingerprints {
         this.file = new ProgressFile(groupDirectory.resolve("fingerprints"));
     }
 
-    synchronized void open() {
+    /** Reads the file, without the terms that an operator has cut off the log. */
+    synchronized void open(long logEnd) {
         stored = TermFingerprint.decode(Longs.asList(file.read()));
-        stored.forEach(this::put);
+        stored.stream().filter(each -> each.firstIndex() < logEnd).forEach(this::put);
+    }
+
+    /** Forgets all terms, also in the file. Call this before installing a snapshot, which may come from another history. */
+    public void clear() {
+        growing = null;
+        byTerm.clear();
+        store();
     }
 
     /** Records an entry without a command, which may begin a term. */

@@ -61,7 +61,7 @@ public final class TermHistory {
      * then commits other entries at their indexes.
      */
     public void open(long logEnd) throws IOException {
-        fingerprints.open();
+        fingerprints.open(logEnd);
         boolean cut;
         synchronized (this) {
             try {
