@@ -27,9 +27,17 @@ final class BatchProcessor {
     /** After this many failed conditions on a key in a row, the lease ends, so that a listener loads its state again. */
     private static final int MAX_CONFLICTS = 8;
 
-    /** The settings that all logs of a worker share. */
+    /** The cursor follows the records that a handler for single records has finished once they are this old. */
+    private static final long STORE_AFTER_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    /**
+     * The settings that all logs of a worker share.
+     *
+     * @param oneByOne whether the handler takes single records
+     */
     record Options(
             Worker.Handler handler,
+            boolean oneByOne,
             Worker.Listener listener,
             int maxRecords,
             @Nullable DeadLetterPolicy deadLetters) {}
@@ -39,6 +47,11 @@ final class BatchProcessor {
     private final Options options;
     private final CountDownLatch stopped;
     private final Consumer<Throwable> onFailure;
+
+    /** The records behind the cursor that need no results stored. They share a commit, so that a quick handler stays quick. */
+    private final List<StoredRecord> finished = new ArrayList<>();
+
+    private long storeByNanos;
     private long cursor;
     private int limit;
     private int commitsAtLimit;
@@ -60,14 +73,49 @@ final class BatchProcessor {
 
     /** Moves the cursor past all of the records, unless the work is stopped first. */
     void process(List<StoredRecord> records) throws Exception {
+        if (!options.oneByOne()) {
+            processInBatches(records);
+            return;
+        }
+        try {
+            for (int i = 0; i < records.size() && stopped.getCount() > 0; i++) {
+                processAlone(records.get(i));
+            }
+        } catch (Exception | Error e) {
+            try {
+                storeFinished();
+            } catch (Exception alsoFailed) {
+                e.addSuppressed(alsoFailed);
+            }
+            throw e;
+        }
+        storeFinished();
+    }
+
+    private void storeFinished() throws Exception {
+        if (!finished.isEmpty()) {
+            List<StoredRecord> records = takeFinished(List.of());
+            commit(List.of(), records.get(records.size() - 1).offset() + 1);
+            options.listener().committed(lease.log(), records, List.of());
+        }
+    }
+
+    private List<StoredRecord> takeFinished(List<StoredRecord> latest) {
+        finished.addAll(latest);
+        List<StoredRecord> all = List.copyOf(finished);
+        finished.clear();
+        return all;
+    }
+
+    private void processInBatches(List<StoredRecord> records) throws Exception {
         for (int from = 0; from < records.size() && stopped.getCount() > 0; ) {
             List<StoredRecord> batch = records.subList(from, from + Math.min(limit, records.size() - from));
             from += batch.size();
             if (batch.size() == 1) {
                 processAlone(batch.get(0));
             } else if (attempt(batch) != null) {
-                process(batch.subList(0, batch.size() / 2));
-                process(batch.subList(batch.size() / 2, batch.size()));
+                processInBatches(batch.subList(0, batch.size() / 2));
+                processInBatches(batch.subList(batch.size() / 2, batch.size()));
             }
         }
     }
@@ -83,6 +131,7 @@ final class BatchProcessor {
             if (failure == null) {
                 return;
             }
+            storeFinished();
             DeadLetterPolicy policy = Objects.requireNonNull(options.deadLetters(), "otherwise the failure is thrown");
             boolean last = attempts == policy.attempts();
             // Also after the last attempt: the handler may have failed because its program is shutting down.
@@ -99,6 +148,9 @@ final class BatchProcessor {
     /** Returns null if the results are stored, or a failure for which one of the records, or their number, may be the reason. */
     private @Nullable Exception attempt(List<StoredRecord> records) throws Exception {
         for (int conflicts = 1; ; conflicts++) {
+            if (finished.isEmpty()) {
+                storeByNanos = System.nanoTime() + STORE_AFTER_NANOS;
+            }
             List<LogAppend> results;
             try {
                 results = List.copyOf(Objects.requireNonNull(
@@ -110,6 +162,13 @@ final class BatchProcessor {
                 }
                 onFailure.accept(e);
                 return e instanceof Exception exception ? exception : new ExecutionException(e);
+            }
+            if (options.oneByOne() && results.isEmpty()) {
+                finished.addAll(records);
+                if (System.nanoTime() - storeByNanos >= 0) {
+                    storeFinished();
+                }
+                return null;
             }
             try {
                 commit(
@@ -135,7 +194,7 @@ final class BatchProcessor {
             if (++commitsAtLimit == COMMITS_BEFORE_GROWTH) {
                 setLimit((int) Math.min(options.maxRecords(), 2L * limit));
             }
-            options.listener().committed(lease.log(), List.copyOf(records), results);
+            options.listener().committed(lease.log(), takeFinished(records), results);
             return null;
         }
     }

@@ -25,6 +25,7 @@ final class LeasedLog {
     private final CountDownLatch ended = new CountDownLatch(1);
     private final CountDownLatch stopped = new CountDownLatch(1);
     private final GroupProgress progress;
+    private final Thread thread;
     private volatile @Nullable LogReader reader;
 
     /** The records below {@code limit} may be processed, unless the topic has a later boundary than {@code lastBoundary}. */
@@ -44,10 +45,11 @@ final class LeasedLog {
         this.progress = progress;
         this.onFailure = onFailure;
         this.processor = new BatchProcessor(walnut, lease, options, stopped, onFailure);
+        this.thread = ClientThreads.light("walnut-worker-" + lease.log(), this::run);
     }
 
     void start() {
-        ClientThreads.light("walnut-worker-" + name(), this::run).start();
+        thread.start();
     }
 
     private void run() {
@@ -164,6 +166,13 @@ final class LeasedLog {
         LogReader open = reader;
         if (open != null) {
             open.close();
+        }
+    }
+
+    /** Interrupts the handler, unless it is the caller. */
+    void interrupt() {
+        if (!thread.equals(Thread.currentThread())) {
+            thread.interrupt();
         }
     }
 

@@ -57,6 +57,13 @@ public final class Worker implements AutoCloseable {
         List<LogAppend> process(String log, List<StoredRecord> records) throws Exception;
     }
 
+    /** Processes one record at a time, and is otherwise like a {@link Handler}. */
+    @FunctionalInterface
+    public interface RecordHandler {
+        /** Returns what to append for the record, which is stored before the next call. If it throws, only this record is delivered again. */
+        List<LogAppend> process(String log, StoredRecord record) throws Exception;
+    }
+
     /**
      * Lets a worker keep state for each log. The methods run in the thread that calls the handler for that log, so they may block, and
      * never overlap with it. If one throws, the worker gives up the log, which is then assigned again.
@@ -72,7 +79,7 @@ public final class Worker implements AutoCloseable {
 
         /**
          * Called when the results of the latest call of the handler for this log are stored. If the worker cannot find out whether they
-         * are, it calls {@link #lost} instead.
+         * are, it calls {@link #lost} instead. The records for which a {@link RecordHandler} returns nothing can be reported together.
          *
          * @param results what the handler returned, including appends that were skipped because their idempotency key was a repeat
          */
@@ -197,7 +204,20 @@ public final class Worker implements AutoCloseable {
 
         /** Starts a worker, and returns at once. Its threads do not keep the program alive. */
         public Worker start(Handler handler) {
-            Worker worker = new Worker(this, Objects.requireNonNull(handler, "handler"));
+            return start(Objects.requireNonNull(handler, "handler"), false);
+        }
+
+        /**
+         * Like {@link #start(Handler)}, for a handler with effects of its own, such as sending mail. It gets no finished record again, unless the
+         * process dies or loses its lease.
+         */
+        public Worker startForEach(RecordHandler handler) {
+            Objects.requireNonNull(handler, "handler");
+            return start((log, records) -> handler.process(log, records.get(0)), true);
+        }
+
+        private Worker start(Handler handler, boolean oneByOne) {
+            Worker worker = new Worker(this, handler, oneByOne);
             worker.thread.start();
             return worker;
         }
@@ -223,14 +243,14 @@ public final class Worker implements AutoCloseable {
     /** Not virtual, so that busy handlers cannot keep it from extending their leases. */
     private final Thread thread = ClientThreads.daemons("walnut-worker").newThread(this::run);
 
-    private Worker(Builder settings, Handler handler) {
+    private Worker(Builder settings, Handler handler, boolean oneByOne) {
         this.walnut = settings.walnut;
         this.group = settings.group;
         this.logs = settings.logs;
         this.lease = settings.lease;
         this.onFailure = settings.onFailure;
         this.options =
-                new BatchProcessor.Options(handler, settings.listener, settings.maxRecords, settings.deadLetters);
+                new BatchProcessor.Options(handler, oneByOne, settings.listener, settings.maxRecords, settings.deadLetters);
         this.roster = new WorkerRoster(walnut, group, lease);
         this.progress = new GroupProgress(walnut.cluster, group, settings.names, lease, this::topicResized);
     }
@@ -344,8 +364,8 @@ public final class Worker implements AutoCloseable {
     }
 
     /**
-     * Lets running handlers finish, and hands the logs over to the other workers. Waits for that no longer than a lease lasts, or
-     * until the thread is interrupted. Close a worker before its client; otherwise the others must wait for its leases to expire.
+     * Lets running handlers finish, and hands the logs over to the other workers. Waits for that no longer than a lease lasts, and then interrupts
+     * the handlers. An interrupt of this thread ends the wait. Close a worker before its client; otherwise the others must wait for its leases to expire.
      */
     @Override
     public void close() {
@@ -354,6 +374,7 @@ public final class Worker implements AutoCloseable {
         leased.values().forEach(LeasedLog::stop);
         try {
             thread.join(lease.toMillis());
+            leased.values().forEach(LeasedLog::interrupt);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -70,7 +70,7 @@ final class HandlerMethod {
         }
     }
 
-    boolean hasResults() {
+    private boolean hasResults() {
         return method.getReturnType() != void.class;
     }
 

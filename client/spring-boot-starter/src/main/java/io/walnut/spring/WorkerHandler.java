@@ -6,7 +6,6 @@ import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.Worker;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -48,10 +47,6 @@ final class WorkerHandler implements Handler, Worker.Listener {
             builder.deadLetters(
                     attributes.text(settings.deadLetterLog()), attributes.number("attempts", settings.attempts()));
         }
-        if (method.hasResults() && !method.takesList) {
-            // Store each result before the next call, which may read it.
-            builder.maxRecords(1);
-        }
     }
 
     @Override
@@ -61,7 +56,7 @@ final class WorkerHandler implements Handler, Worker.Listener {
 
     @Override
     public void run() throws InterruptedException {
-        Worker worker = builder.start(this::process);
+        Worker worker = method.takesList ? builder.start(this::process) : builder.startForEach(this::process);
         try {
             new CountDownLatch(1).await();
         } finally {
@@ -70,23 +65,19 @@ final class WorkerHandler implements Handler, Worker.Listener {
     }
 
     private List<LogAppend> process(String log, List<StoredRecord> records) throws Exception {
-        if (method.takesList) {
-            return tracing.handle(
-                    topic,
-                    group,
-                    records.get(0),
-                    () -> method.invoke(
-                            records.stream()
-                                    .<@Nullable Object>map(record -> method.argument(log, record))
-                                    .toList(),
-                            null));
-        }
-        List<LogAppend> results = new ArrayList<>();
-        for (StoredRecord record : records) {
-            results.addAll(
-                    tracing.handle(topic, group, record, () -> method.invoke(method.argument(log, record), null)));
-        }
-        return results;
+        return tracing.handle(
+                topic,
+                group,
+                records.get(0),
+                () -> method.invoke(
+                        records.stream()
+                                .<@Nullable Object>map(record -> method.argument(log, record))
+                                .toList(),
+                        null));
+    }
+
+    private List<LogAppend> process(String log, StoredRecord record) throws Exception {
+        return tracing.handle(topic, group, record, () -> method.invoke(method.argument(log, record), null));
     }
 
     private void failed(String log, Exception failure) {

@@ -30,12 +30,16 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Callbacks, smaller batches, results with keys, and dead letters. */
 class WorkerBatchesTest extends WithNode {
@@ -93,6 +97,60 @@ class WorkerBatchesTest extends WithNode {
         walnut.commitCursor(in, in, 1);
         drain(worker().maxRecords(2), each(this::copy));
         assertThat(events).containsExactly("assigned 1", "committed [a, b] at 3", "committed [c] at 4", "lost");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aHandlerForSingleRecordsGetsNoFinishedOneAgain(boolean givesUp) {
+        input("a", "b", "bad", "copied", "c");
+        List<String> calls = new CopyOnWriteArrayList<>();
+        Worker.Builder builder = givesUp ? withDeadLetters(2) : worker();
+        try (Worker _ = builder.lease(Duration.ofSeconds(3)).startForEach((_, record) -> {
+            calls.add(text(record));
+            if (text(record).equals("bad") && Collections.frequency(calls, "bad") <= 2) {
+                throw new IllegalStateException("not yet");
+            }
+            return text(record).equals("copied") ? List.of(copy(record)) : List.of();
+        })) {
+            await("the last record", () -> walnut.cursor(in, in).orElse(0) == 5);
+        }
+        assertThat(calls).filteredOn(call -> !call.equals("bad")).containsExactly("a", "b", "copied", "c");
+        assertThat(values(out)).containsExactly("copied");
+    }
+
+    @Test
+    void aStopEndsTheCallsForSingleRecordsAndKeepsTheirProgress() throws Exception {
+        input("a", "b", "c", "d");
+        var calls = new AtomicInteger();
+        var closing = new CountDownLatch(1);
+        Worker worker = worker().startForEach((_, _) -> {
+            if (calls.incrementAndGet() == 2) {
+                closing.await();
+            }
+            return List.of();
+        });
+        await("the second call", () -> calls.get() == 2);
+        Thread closer = Thread.startVirtualThread(worker::close);
+        await("the stop", () -> worker.logs().isEmpty());
+        closing.countDown();
+        closer.join();
+
+        assertThat(calls).hasValue(2);
+        assertThat(walnut.cursor(in, in)).hasValue(2);
+    }
+
+    @Test
+    void aStopInterruptsAHandlerThatOutlastsTheLease() throws Exception {
+        input("a");
+        var began = new CountDownLatch(1);
+        try (Worker _ = worker().lease(Duration.ofSeconds(2)).startForEach((_, _) -> {
+            began.countDown();
+            Thread.sleep(Duration.ofMinutes(5));
+            return List.of();
+        })) {
+            began.await();
+        }
+        await("the interrupt", () -> failures.stream().anyMatch(InterruptedException.class::isInstance));
     }
 
     @Test
