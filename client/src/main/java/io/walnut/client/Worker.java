@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -18,6 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,7 +32,7 @@ import org.slf4j.LoggerFactory;
  *         .start((log, orders) -> orders.stream().map(order -> LogAppend.to("invoices", invoice(order))).toList());
  * }</pre>
  *
- * <p>Each worker leases the group's cursor in an even share of the logs. It stores the results of its handler together with the
+ * <p>Each worker leases the group's cursor in an even share of its logs, counting only the workers that have the same logs. It stores the results of its handler together with the
  * move of the cursor, so each record has its results appended exactly once. The handler itself can see a record again after a
  * failure. When a worker dies, the others take over its logs once its leases have expired. Thread-safe.
  *
@@ -234,6 +236,9 @@ public final class Worker implements AutoCloseable {
     private final Map<String, LeasedLog> leased = new ConcurrentHashMap<>();
     private final CountDownLatch closing = new CountDownLatch(1);
 
+    /** The logs that this worker may not lease, by the time of its last attempt. Used only by its thread. */
+    private final Set<String> forbidden = new LinkedHashSet<>();
+
     /** A permit ends the pause between two rounds. */
     private final Semaphore wakeUps = new Semaphore(0);
 
@@ -316,12 +321,15 @@ public final class Worker implements AutoCloseable {
                 .join();
         Collection<String> all = logs.get();
         knownLogs = all.size();
-        int share = roster.renewAndShare(all.size());
+        forbidden.retainAll(Set.copyOf(all));
+        forbidden.stream().findFirst().ifPresent(this::take); // one in each round, in turn
+        // The share of a worker must consist of logs that it can get, or the others would leave some unread.
+        List<String> others = all.stream().filter(log -> !forbidden.contains(log)).collect(Collectors.toCollection(ArrayList::new));
+        int share = roster.renewAndShare(others);
         List<LeasedLog> working = working();
         working.stream().skip(share).forEach(LeasedLog::stop);
 
         int missing = share - working.size();
-        List<String> others = new ArrayList<>(all);
         others.removeAll(leased.keySet());
         // Otherwise all workers would compete for the same logs, and a short round would never reach the last ones.
         Collections.shuffle(others);
@@ -334,6 +342,7 @@ public final class Worker implements AutoCloseable {
     }
 
     private boolean take(String log) {
+        forbidden.remove(log);
         try {
             CursorLease taken = walnut.leaseCursor(log, group, name(), lease);
             LeasedLog work = new LeasedLog(walnut, taken, options, progress, failure -> report(log, failure));
@@ -343,6 +352,9 @@ public final class Worker implements AutoCloseable {
         } catch (WalnutException.CursorLeased e) {
             return false;
         } catch (WalnutException e) {
+            if (e instanceof WalnutException.PermissionDenied) {
+                forbidden.add(log);
+            }
             report(log, e);
             return false;
         }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.client.AppendCondition;
+import io.walnut.client.CursorLease;
 import io.walnut.client.DeadLetter;
 import io.walnut.client.Header;
 import io.walnut.client.LogAppend;
@@ -151,6 +152,34 @@ class WorkerBatchesTest extends WithNode {
             began.await();
         }
         await("the interrupt", () -> failures.stream().anyMatch(InterruptedException.class::isInstance));
+    }
+
+    @Test
+    void workersOfOneGroupReadEachOfTheirDifferentLogs() {
+        walnut.createLog(dead);
+        Worker.Handler nothing = (_, _) -> List.of();
+        try (Worker first = walnut.worker(in, in).start(nothing)) {
+            await("the first", () -> first.logs().equals(Set.of(in)));
+            try (Worker second = walnut.worker(in, List.of(out, dead)).start(nothing)) {
+                await("the second", () -> second.logs().equals(Set.of(out, dead)));
+                assertThat(first.logs()).containsExactly(in);
+            }
+        }
+    }
+
+    /** Such a worker would divide its own logs by all members of the roster. */
+    @Test
+    void aWorkerLeavesTheRosterToOneOfAnOlderRelease() {
+        String roster = "workers/" + in;
+        try (Worker worker = worker().lease(Duration.ofSeconds(3)).start((_, _) -> List.of())) {
+            await("its log", () -> !worker.logs().isEmpty());
+            CursorLease older = walnut.leaseCursor(roster, "0-old", "0-old", Duration.ofMinutes(5));
+            await("its exit", () -> walnut.cursor(roster, worker.name()).isEmpty());
+            assertThat(worker.logs()).containsExactly(in);
+
+            walnut.release(older);
+            await("its return", () -> walnut.cursor(roster, worker.name()).isPresent());
+        }
     }
 
     @Test
