@@ -6,6 +6,12 @@ import java.util.Optional;
 interface Handler {
     String name();
 
+    /** Returns the log or topic that it reads. */
+    String log();
+
+    /** Returns the name of its group or queue. */
+    String group();
+
     /** Processes records until the thread is interrupted, and then shuts down gracefully. Keeps running after any failure. */
     void run() throws InterruptedException;
 

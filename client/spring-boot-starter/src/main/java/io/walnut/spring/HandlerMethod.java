@@ -6,13 +6,19 @@ import io.walnut.client.StoredRecord;
 import io.walnut.client.TopicRecord;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.lang.reflect.Type;
+import java.lang.reflect.TypeVariable;
+import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.core.ResolvableType;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.scheduling.annotation.Async;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
@@ -23,6 +29,9 @@ final class HandlerMethod {
     /** Whether the method takes a list of records. */
     final boolean takesList;
 
+    /** Whether the method or its class has {@link Async}. */
+    final boolean isAsync;
+
     private final Object bean;
     private final Method method;
     private final Values values;
@@ -31,12 +40,21 @@ final class HandlerMethod {
 
     /** @throws IllegalStateException if the method cannot be a handler */
     HandlerMethod(Object bean, Method declared, boolean ofQueue, Values values) {
-        Class<?> owner = AopUtils.getTargetClass(bean);
-        this.name = ClassUtils.getUserClass(owner).getSimpleName() + "." + declared.getName();
+        Class<?> owner = ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(bean));
+        this.name = owner.getSimpleName() + "." + declared.getName();
         this.bean = bean;
         // Invoke the method through the bean's proxy, so that Spring's transactions apply.
         this.method = AopUtils.selectInvocableMethod(declared, bean.getClass());
         this.values = values;
+        this.isAsync = AnnotatedElementUtils.hasAnnotation(declared, Async.class)
+                || AnnotatedElementUtils.hasAnnotation(owner, Async.class);
+        if (AopUtils.isCglibProxy(bean)
+                && !Modifier.isStatic(declared.getModifiers())
+                && !overrides(bean.getClass(), declared)) {
+            throw new IllegalStateException(
+                    name + " is final or not visible to the proxy of its bean, so it would run without"
+                            + " the bean's fields and transactions; make it public and not final");
+        }
         ReflectionUtils.makeAccessible(method);
         List<ResolvableType> parameters = IntStream.range(0, declared.getParameterCount())
                 .mapToObj(number -> ResolvableType.forMethodParameter(declared, number, owner))
@@ -60,7 +78,7 @@ final class HandlerMethod {
         ResolvableType element = takesList ? parameters.get(0).getGeneric(0) : parameters.get(0);
         this.takesReceived = element.toClass() == Received.class;
         ResolvableType value = takesReceived ? element.getGeneric(0) : element;
-        this.valueType = value.hasGenerics() ? value.getType() : value.toClass();
+        this.valueType = resolved(value);
         values.require(valueType);
         ResolvableType result = ResolvableType.forMethodReturnType(declared, owner);
         if (hasResults()
@@ -68,6 +86,29 @@ final class HandlerMethod {
             throw new IllegalStateException(name + " returns " + result
                     + "; expected void, LogAppend or List<LogAppend>, which WalnutTemplate.to creates");
         }
+    }
+
+    private static boolean overrides(Class<?> proxy, Method declared) {
+        return Stream.of(proxy.getDeclaredMethods())
+                .anyMatch(method -> method.getName().equals(declared.getName())
+                        && Arrays.equals(method.getParameterTypes(), declared.getParameterTypes()));
+    }
+
+    /** Replaces the variables of a generic base class, which a codec would otherwise read as maps. */
+    private Type resolved(ResolvableType type) {
+        if (type.getType() instanceof TypeVariable<?> variable && type.resolve() == null) {
+            throw new IllegalStateException(name + " takes a value with the unknown type " + variable
+                    + "; expected a bean whose class names that type, as in 'class Orders extends Handler<Order>'");
+        }
+        if (!type.hasGenerics() || type.getType() instanceof Class) {
+            return type.toClass();
+        }
+        return ResolvableType.forClassWithGenerics(
+                        type.toClass(),
+                        Stream.of(type.getGenerics())
+                                .map(generic -> ResolvableType.forType(resolved(generic)))
+                                .toArray(ResolvableType[]::new))
+                .getType();
     }
 
     private boolean hasResults() {

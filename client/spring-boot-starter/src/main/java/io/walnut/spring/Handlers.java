@@ -2,41 +2,50 @@ package io.walnut.spring;
 
 import io.walnut.client.Walnut;
 import java.lang.reflect.Method;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.Collection;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
-import org.springframework.aop.scope.ScopedProxyUtils;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.context.SmartLifecycle;
-import org.springframework.core.MethodIntrospector;
 import org.springframework.core.annotation.AnnotatedElementUtils;
-import org.springframework.core.annotation.AnnotationUtils;
-import org.springframework.util.ReflectionUtils;
 
-/** Finds the annotated methods of all beans, and runs each in a thread of its own. They start last, and stop first. Thread-safe. */
+/** Runs each annotated method in a thread of its own. They start last, and stop first. Thread-safe. */
 final class Handlers implements SmartLifecycle {
-    private final ConfigurableListableBeanFactory beans;
+    private static final Logger LOG = LoggerFactory.getLogger(Handlers.class);
+
+    private final boolean enabled;
+    private final HandlerBeans beans;
     private final ObjectProvider<Walnut> walnut;
     private final Setups setups;
     private final Attributes attributes;
     private final Values values;
     private final TracePropagation tracing;
-    private volatile List<Handler> handlers = List.of();
-    private volatile @Nullable List<Thread> threads;
+    private final Map<Annotated, Handler> handlers = new ConcurrentHashMap<>();
+
+    /** Why a method of a bean that was created after the start cannot run. */
+    private final Map<String, String> refused = new ConcurrentHashMap<>();
+
+    private volatile @Nullable Map<Annotated, Thread> threads;
+
+    private record Annotated(String bean, Method method) {}
 
     Handlers(
-            ConfigurableListableBeanFactory beans,
+            boolean enabled,
+            HandlerBeans beans,
             ObjectProvider<Walnut> walnut,
             Setups setups,
             Attributes attributes,
             Values values,
             TracePropagation tracing) {
+        this.enabled = enabled;
         this.beans = beans;
         this.walnut = walnut;
         this.setups = setups;
@@ -47,18 +56,39 @@ final class Handlers implements SmartLifecycle {
 
     @Override
     public synchronized void start() {
-        if (handlers.isEmpty()) {
-            handlers = find();
+        if (enabled) {
+            // The bean is not ready before its creator has gone on.
+            beans.onCreated(bean -> new Thread(() -> startLate(bean), "walnut-lazy-bean").start());
+            beans.known().forEach((bean, methods) -> methods.forEach(method -> add(bean, method)));
         }
-        // These are not daemon threads, so that they keep the application alive if it has no web server.
-        List<Thread> started = handlers.stream()
-                .map(handler -> new Thread(() -> run(handler), "walnut-" + handler.name()))
-                .toList();
-        started.forEach(thread -> {
-            thread.setDaemon(false);
-            thread.start();
+        threads = new HashMap<>();
+        startMissing();
+    }
+
+    private void startLate(String bean) {
+        for (Method method : beans.known().getOrDefault(bean, Set.of())) {
+            try {
+                // Without the lock, because the bean's creator may be waiting for it.
+                Object unused = beans.get(bean, method);
+                add(bean, method);
+            } catch (RuntimeException e) {
+                LOG.error("cannot run a method of the bean '{}'", bean, e);
+                refused.put(bean + "." + method.getName(), String.valueOf(e.getMessage()));
+            }
+        }
+        startMissing();
+    }
+
+    private synchronized void startMissing() {
+        Map<Annotated, Thread> running = threads;
+        handlers.forEach((annotated, handler) -> {
+            if (running != null && !running.containsKey(annotated)) {
+                var thread = new Thread(() -> run(handler), "walnut-" + handler.name());
+                thread.setDaemon(false); // keeps the application alive if it has no web server
+                running.put(annotated, thread);
+                thread.start();
+            }
         });
-        threads = started;
     }
 
     private void run(Handler handler) {
@@ -70,37 +100,38 @@ final class Handlers implements SmartLifecycle {
         }
     }
 
-    private List<Handler> find() {
-        List<Handler> found = new ArrayList<>();
-        for (String name : beans.getBeanNamesForType(Object.class, false, false)) {
-            Class<?> type =
-                    ScopedProxyUtils.isScopedTarget(name) ? null : AutoProxyUtils.determineTargetClass(beans, name);
-            if (type != null
-                    && AnnotationUtils.isCandidateClass(type, List.of(WalnutWorker.class, WalnutQueue.class))) {
-                annotated(type).forEach(method -> found.add(handler(beans.getBean(name), method)));
-            }
+    private synchronized void add(String bean, Method method) {
+        if (handlers.containsKey(new Annotated(bean, method))) {
+            return;
         }
-        return List.copyOf(found);
+        Handler added = handler(beans.get(bean, method), method);
+        handlers.forEach((annotated, other) -> {
+            // Two beans of one class are like two instances of the application.
+            boolean isTwin = annotated.method.equals(method) && other.name().equals(added.name());
+            if (!isTwin
+                    && other.group().equals(added.group())
+                    && (includes(other.log(), added.log()) || includes(added.log(), other.log()))) {
+                throw new IllegalStateException(
+                        other.name() + " and " + added.name() + " both read '" + added.log() + "' as '" + added.group()
+                                + "', so each record would reach only one of them; give each a group or queue of its own");
+            }
+        });
+        handlers.put(new Annotated(bean, method), added);
     }
 
-    /**
-     * Returns the annotated methods of a class. A class from another library may refer to a class that is missing, and is then treated as
-     * having no handlers.
-     */
-    private static Set<Method> annotated(Class<?> type) {
-        try {
-            return MethodIntrospector.selectMethods(type, (ReflectionUtils.MethodFilter)
-                    method -> AnnotatedElementUtils.hasAnnotation(method, WalnutWorker.class)
-                            || AnnotatedElementUtils.hasAnnotation(method, WalnutQueue.class));
-        } catch (IllegalStateException | NoClassDefFoundError e) {
-            return Set.of();
-        }
+    private static boolean includes(String name, String log) {
+        return log.matches(Pattern.quote(name) + "(/[0-9]+)?");
     }
 
     private Handler handler(Object bean, Method declared) {
         WalnutWorker worker = AnnotatedElementUtils.findMergedAnnotation(declared, WalnutWorker.class);
         WalnutQueue queue = AnnotatedElementUtils.findMergedAnnotation(declared, WalnutQueue.class);
         var method = new HandlerMethod(bean, declared, queue != null, values);
+        if (beans.runsAsync() && method.isAsync) {
+            throw new IllegalStateException(
+                    method.name + " is @Async, so its records would count as done before it has run;"
+                            + " remove that annotation. A queue runs several calls at once with the attribute concurrency");
+        }
         if (worker != null && queue != null) {
             throw new IllegalStateException(
                     method.name + " has both @WalnutWorker and @WalnutQueue; give each a method of its own");
@@ -117,19 +148,21 @@ final class Handlers implements SmartLifecycle {
 
     /** Returns the reason why the setup or each failing handler does not work, keyed by "setup" or the handler's name. */
     Map<String, String> problems() {
-        Map<String, String> problems = new TreeMap<>();
+        Map<String, String> problems = new TreeMap<>(refused);
         setups.problem()
                 .ifPresentOrElse(
                         reason -> problems.put("setup", reason),
-                        () -> handlers.forEach(handler ->
-                                handler.problem().ifPresent(reason -> problems.put(handler.name(), reason))));
+                        () -> handlers.values()
+                                .forEach(handler ->
+                                        handler.problem().ifPresent(reason -> problems.put(handler.name(), reason))));
         return problems;
     }
 
     /** Stops all handlers in parallel, so that their grace periods do not add up. */
     @Override
     public synchronized void stop() {
-        List<Thread> running = Objects.requireNonNullElse(threads, List.of());
+        Collection<Thread> running =
+                Objects.requireNonNullElse(threads, Map.<Annotated, Thread>of()).values();
         threads = null;
         running.forEach(Thread::interrupt);
         try {

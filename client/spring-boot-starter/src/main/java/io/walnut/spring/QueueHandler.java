@@ -54,6 +54,16 @@ final class QueueHandler implements Handler {
     }
 
     @Override
+    public String log() {
+        return topic;
+    }
+
+    @Override
+    public String group() {
+        return group;
+    }
+
+    @Override
     public void run() throws InterruptedException {
         while (true) {
             try (QueueConsumer started = start()) {

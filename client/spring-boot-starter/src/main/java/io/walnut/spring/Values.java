@@ -53,8 +53,9 @@ record Values(@Nullable WalnutCodec codec) {
 
     private WalnutCodec codecFor(Type type) {
         if (codec == null) {
-            throw new IllegalStateException("cannot convert " + type.getTypeName()
-                    + " without a JSON mapper; add spring-boot-starter-jackson, or define a WalnutCodec bean");
+            throw new IllegalStateException(
+                    "cannot convert " + type.getTypeName()
+                            + " without a JSON mapper; add spring-boot-starter-jackson of Spring Boot 4, which has Jackson 3, or define a WalnutCodec bean");
         }
         return codec;
     }

@@ -11,6 +11,7 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEnabledHealthIndicator;
 import org.springframework.boot.health.contributor.Health;
 import org.springframework.boot.health.contributor.HealthIndicator;
@@ -27,8 +28,12 @@ public final class WalnutHandlersAutoConfiguration {
     static class JsonConfiguration {
         @Bean
         @ConditionalOnMissingBean
-        WalnutCodec walnutCodec(ObjectProvider<JsonMapper> mappers) {
-            return new JsonCodec(mappers.getIfUnique(JsonMapper::shared));
+        WalnutCodec walnutCodec(ObjectProvider<JsonMapper> mappers, Environment environment) {
+            return JsonCodec.of(
+                    Binder.get(environment)
+                            .bind("walnut.json.mapper", JsonCodec.Choice.class)
+                            .orElse(null),
+                    () -> mappers.getIfUnique(JsonMapper::shared));
         }
     }
 
@@ -46,14 +51,22 @@ public final class WalnutHandlersAutoConfiguration {
     }
 
     @Bean
+    static HandlerBeans walnutHandlerBeans(ConfigurableListableBeanFactory beans) {
+        return new HandlerBeans(beans);
+    }
+
+    @Bean
     Handlers walnutHandlers(
-            ConfigurableListableBeanFactory beans,
+            HandlerBeans beans,
             ObjectProvider<Walnut> walnut,
             Setups setups,
             Environment environment,
             ObjectProvider<WalnutCodec> codecs,
             ObjectProvider<ObservationRegistry> registries) {
         return new Handlers(
+                Binder.get(environment)
+                        .bind("walnut.handlers.enabled", Boolean.class)
+                        .orElseGet(() -> true),
                 beans,
                 walnut,
                 setups,

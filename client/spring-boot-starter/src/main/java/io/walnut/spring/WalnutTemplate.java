@@ -10,8 +10,13 @@ import io.walnut.client.TopicRecord;
 import io.walnut.client.VersionedHistory;
 import io.walnut.client.Walnut;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,9 +46,60 @@ public final class WalnutTemplate {
         return walnut.append(log, condition, record(log, key, value));
     }
 
-    /** Makes several appends from {@link #to}, all or none. */
+    /**
+     * Makes several appends from {@link #to}, all or none. Those to one log are joined in their order, under all of their conditions. Each of them
+     * gets the result of the joined append.
+     *
+     * @throws IllegalArgumentException if they have different conditions, unless these are all {@link TypedHistory#unchanged}
+     */
     public List<Appended> appendAll(LogAppend... appends) {
-        return walnut.appendAll(List.of(appends));
+        Map<String, LogAppend> byLog = new LinkedHashMap<>();
+        Stream.of(appends).forEach(append -> byLog.merge(append.log(), append, WalnutTemplate::join));
+        List<String> logs = List.copyOf(byLog.keySet());
+        List<Appended> results = walnut.appendAll(List.copyOf(byLog.values()));
+        return Stream.of(appends)
+                .map(append -> results.get(logs.indexOf(append.log())))
+                .toList();
+    }
+
+    private static LogAppend join(LogAppend first, LogAppend second) {
+        List<Record> records = new ArrayList<>(first.records());
+        records.addAll(second.records());
+        return new LogAppend(first.log(), both(first.log(), first.condition(), second.condition()), records);
+    }
+
+    private static AppendCondition both(String log, AppendCondition first, AppendCondition second) {
+        var none = new AppendCondition(-1, 0);
+        if (first.equals(second) || second.equals(none)) {
+            return first;
+        }
+        if (first.equals(none)) {
+            return second;
+        }
+        if (hasOnlyVersions(first) && hasOnlyVersions(second)) {
+            return AppendCondition.keyUnchanged(
+                    Stream.concat(first.keyVersions().stream(), second.keyVersions().stream())
+                            .distinct()
+                            .toArray(String[]::new));
+        }
+        throw new IllegalArgumentException("two appends to '" + log + "' have different conditions; expected one"
+                + " condition for all appends to a log, or only conditions from unchanged()");
+    }
+
+    private static boolean hasOnlyVersions(AppendCondition condition) {
+        return !condition.keyVersions().isEmpty()
+                && condition.equals(
+                        AppendCondition.keyUnchanged(condition.keyVersions().toArray(String[]::new)));
+    }
+
+    /** Deletes a key. */
+    public Appended delete(String log, String key) {
+        return walnut.append(log, traced(log, Record.delete(key.getBytes(UTF_8))));
+    }
+
+    /** Prepares the deletion of a key, like {@link #to(String, String, Object)}. */
+    public LogAppend toDelete(String log, String key) {
+        return LogAppend.to(log, traced(log, Record.delete(key.getBytes(UTF_8))));
     }
 
     /** Prepares an append, for {@link #appendAll} or as the result of a handler. */
@@ -74,8 +130,12 @@ public final class WalnutTemplate {
     }
 
     private Record record(String log, @Nullable String key, Object value) {
-        byte[] bytes = values.encode(value);
-        Record plain = key == null ? Record.of(bytes) : Record.of(key.getBytes(UTF_8), bytes);
+        byte[] bytes = values.encode(
+                Objects.requireNonNull(value, "the value is null; to delete a key, call delete or toDelete"));
+        return traced(log, key == null ? Record.of(bytes) : Record.of(key.getBytes(UTF_8), bytes));
+    }
+
+    private Record traced(String log, Record plain) {
         Record traced = tracing.traced(log, plain);
         return traced.headers().isEmpty() || traceSupport.isPresent() ? traced : plain;
     }

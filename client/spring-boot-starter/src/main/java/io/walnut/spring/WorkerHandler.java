@@ -55,6 +55,16 @@ final class WorkerHandler implements Handler, Worker.Listener {
     }
 
     @Override
+    public String log() {
+        return topic;
+    }
+
+    @Override
+    public String group() {
+        return group;
+    }
+
+    @Override
     public void run() throws InterruptedException {
         Worker worker = method.takesList ? builder.start(this::process) : builder.startForEach(this::process);
         try {

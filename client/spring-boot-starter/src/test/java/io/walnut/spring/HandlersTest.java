@@ -191,6 +191,31 @@ class HandlersTest {
     }
 
     @Test
+    void theTemplateJoinsTheAppendsToOneLogAndDeletesKeys() {
+        try (var application = start("t", Shop.class, "walnut.handlers.enabled=false", "walnut.json.mapper=own")) {
+            WalnutTemplate template = application.getBean(WalnutTemplate.class);
+            AppendCondition ann =
+                    template.history("t-paid", "ann", String.class).unchanged();
+            AppendCondition bob =
+                    template.history("t-paid", "bob", String.class).unchanged();
+            assertThat(template.appendAll(
+                            template.to("t-paid", "ann", "placed").onlyIf(ann),
+                            template.to("t-paid", "ann", new Payment("o", 1))))
+                    .hasSize(2);
+            assertThatThrownBy(() -> template.appendAll(
+                            template.to("t-paid", "bob", "credited").onlyIf(bob),
+                            template.to("t-paid", "ann", "debited").onlyIf(ann)))
+                    .isInstanceOf(WalnutException.KeyMismatch.class);
+            assertThat(template.history("t-paid", "ann", String.class).values())
+                    .containsExactly("placed", "{\"orderId\":\"o\",\"amountCents\":1}");
+
+            template.delete("t-paid", "ann");
+            assertThat(template.get("t-paid", "ann", String.class)).isEmpty();
+            assertThat(cluster.client().cursors("t-paid")).isEmpty();
+        }
+    }
+
+    @Test
     void aTraceReachesTheHandlerAndDoesNotSpoilARepeat() {
         try (var application = start("b", Shop.class)) {
             WalnutTemplate template = application.getBean(WalnutTemplate.class);
@@ -293,10 +318,7 @@ class HandlersTest {
                 .withPropertyValues("walnut.endpoints=" + cluster.endpoints())
                 .run(context -> {
                     WalnutTemplate template = context.getBean(WalnutTemplate.class);
-                    assertThat(template.to("l", null, "text")
-                                    .records()
-                                    .getFirst()
-                                    .value())
+                    assertThat(template.to("l", null, "text").records().get(0).value())
                             .asString()
                             .isEqualTo("text");
                     assertThatThrownBy(() -> template.to("l", null, new Payment("o", 1)))
