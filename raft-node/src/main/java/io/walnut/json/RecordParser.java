@@ -8,11 +8,11 @@ import com.fasterxml.jackson.core.JsonToken;
 import com.google.common.primitives.Longs;
 import io.walnut.client.Header;
 import io.walnut.client.Record;
+import io.walnut.text.Times;
 import java.io.IOException;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.OffsetDateTime;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HashMap;
@@ -158,10 +158,8 @@ public final class RecordParser {
 
     /** Parses a time with its zone, to the millisecond. */
     public static Instant time(String name, String found) throws InvalidJsonException {
-        // Python and SQL write a space for the T, and strftime writes the zone without a colon.
-        String iso = found.replace(' ', 'T').replaceFirst("([+-]\\d\\d)(\\d\\d)$", "$1:$2");
         try {
-            return Instant.ofEpochMilli(OffsetDateTime.parse(iso).toInstant().toEpochMilli());
+            return Instant.ofEpochMilli(Times.withOffset(found).toEpochMilli());
         } catch (DateTimeException | ArithmeticException e) {
             throw new InvalidJsonException(
                     name + " is " + quoted(found) + "; expected a time with its zone, such as 2026-01-31T09:30:00Z");

@@ -10,6 +10,7 @@ import io.walnut.client.AppendCondition;
 import io.walnut.client.Appender;
 import io.walnut.client.Header;
 import io.walnut.client.Record;
+import io.walnut.node.batch.DueHeader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -21,6 +22,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -68,11 +70,11 @@ final class RecordOptions {
     @Option(
             names = "--due",
             paramLabel = "TIME",
-            converter = WhenConverter.Ahead.class,
+            converter = DueConverter.class,
             description =
                     "Queues deliver each record only from this time on, such as 2026-01-31T09:30:00Z, or 2h for in two hours.")
     @Nullable
-    Instant due;
+    Due due;
 
     @Option(
             names = "--header",
@@ -234,8 +236,28 @@ final class RecordOptions {
         Record record =
                 keyed(Arrays.copyOfRange(source, start, start + length)).withHeaders(headers.toArray(Header[]::new));
         record = time == null ? record : record.withTime(time);
-        record = due == null ? record : record.withDueTime(due);
+        record = due == null ? record : withDue(record, due);
         return timeToLive == null ? record : record.withTimeToLive(timeToLive);
+    }
+
+    /** With an idempotency key, the delay is stored too, so that the cluster recognizes a repeat although its due time is later. */
+    private Record withDue(Record record, Due when) {
+        List<Header> all = new ArrayList<>(record.headers());
+        if (idempotencyKey != null) {
+            when.delay.ifPresent(
+                    delay -> all.add(Header.of(DueHeader.DELAY, delay.toString().getBytes(StandardCharsets.UTF_8))));
+        }
+        return record.withHeaders(all.toArray(Header[]::new)).withDueTime(when.time);
+    }
+
+    /** A due time, and the delay if it was given as one. */
+    record Due(Instant time, Optional<Duration> delay) {}
+
+    static final class DueConverter implements ITypeConverter<Due> {
+        @Override
+        public Due convert(String text) {
+            return new Due(new WhenConverter.Ahead().convert(text), WhenConverter.duration(text));
+        }
     }
 
     private Record keyed(byte[] line) throws IOException {

@@ -1,12 +1,14 @@
 package io.walnut.cli.options;
 
+import io.walnut.text.Times;
 import java.time.DateTimeException;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.LocalDateTime;
-import java.time.OffsetDateTime;
 import java.time.ZoneId;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Function;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
@@ -14,7 +16,7 @@ import picocli.CommandLine.TypeConversionException;
 /** Parses a point in time as people write it. */
 public final class WhenConverter implements ITypeConverter<Instant> {
     private static final List<Function<String, Instant>> FORMS = List.of(
-            text -> OffsetDateTime.parse(text).toInstant(),
+            Times::withOffset,
             text -> LocalDateTime.parse(text).atZone(ZoneId.systemDefault()).toInstant(),
             text -> LocalDate.parse(text).atStartOfDay(ZoneId.systemDefault()).toInstant());
 
@@ -26,19 +28,26 @@ public final class WhenConverter implements ITypeConverter<Instant> {
         }
     }
 
+    /** Returns the duration, if the time is given as one. */
+    public static Optional<Duration> duration(String text) {
+        return Optional.of(text.strip())
+                .filter(form -> form.matches("[0-9]+\\s*[A-Za-z]+"))
+                .map(new ClientOptions.TimeConverter()::convert);
+    }
+
     @Override
     public Instant convert(String text) {
         return parse(text, false);
     }
 
     private static Instant parse(String text, boolean ahead) {
-        if (text.matches("[0-9]+\\s*[A-Za-z]+")) {
-            return Instant.now()
-                    .plus(new ClientOptions.TimeConverter().convert(text).multipliedBy(ahead ? 1 : -1));
+        Optional<Duration> relative = duration(text);
+        if (relative.isPresent()) {
+            return Instant.now().plus(relative.get().multipliedBy(ahead ? 1 : -1));
         }
         for (Function<String, Instant> form : FORMS) {
             try {
-                return form.apply(text.strip().replace(' ', 'T'));
+                return form.apply(Times.normalized(text));
             } catch (DateTimeException e) {
                 // the next form
             }

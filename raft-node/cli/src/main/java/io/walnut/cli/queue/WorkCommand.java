@@ -102,6 +102,8 @@ final class WorkCommand extends QueueSubcommand {
     @Option(names = "--until-empty", description = "Exit when the queue has no unfinished job.")
     boolean untilEmpty;
 
+    private boolean hasNamedScheduled;
+
     private int stuckChecks;
 
     WorkCommand(Terminal terminal) {
@@ -224,6 +226,12 @@ final class WorkCommand extends QueueSubcommand {
             terminal.err()
                     .println(
                             "walnut: waiting for dead letters to be written; check that the queue's dead-letter log exists and takes appends");
+        }
+        if (status.depth() > 0 && status.depth() == status.scheduled() && !hasNamedScheduled) {
+            hasNamedScheduled = true;
+            terminal.err()
+                    .println("walnut: waiting for the jobs that are scheduled for a later due time: "
+                            + status.scheduled() + ". They stay in the queue if you stop this command");
         }
         return status.depth() == 0;
     }

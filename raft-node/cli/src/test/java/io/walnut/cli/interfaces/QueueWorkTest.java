@@ -102,6 +102,14 @@ class QueueWorkTest {
     }
 
     @Test
+    void untilEmptySaysThatItWaitsForADueTime() {
+        ports.cli("later", "append " + log + " --due 6s");
+        AllPorts.Run run = ports.run("", "queue work %s %s --until-empty -- cat".formatted(log, log));
+        assertThat(run.out()).contains("later");
+        assertThat(run.err()).containsOnlyOnce("a later due time: 1");
+    }
+
+    @Test
     void theCode127IsAFailureOfAJobThatTheCommandHasRead() throws Exception {
         input("no-such-program");
         assertThat(work("", Path.of("/bin/sh")).code()).isZero();

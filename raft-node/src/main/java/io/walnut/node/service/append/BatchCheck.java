@@ -3,6 +3,7 @@ package io.walnut.node.service.append;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
+import io.walnut.node.batch.DueHeader;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
@@ -12,11 +13,12 @@ import io.walnut.wal.record.BatchWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks a batch before it is appended: the checksum must match, every reader must be able to decode the records, and they must
  * be within the limits. The size of a record is that of its key, value and headers without the encoding, which is the size that
- * its writer knows. Copies only the names of headers. One instance checks one batch at a time.
+ * its writer knows. Copies only the names of headers, and due times. One instance checks one batch at a time.
  */
 public final class BatchCheck {
     /** The number of headers that describe a dead letter. They do not count towards the limit. */
@@ -44,6 +46,12 @@ public final class BatchCheck {
     /** Whether the limits are those of the configuration, which an operator can raise. */
     private final boolean configured;
 
+    /** Whether to refuse a due time that no queue could read. Not for the batches of Kafka's clients, or for those that were stored before. */
+    private final boolean checksDueTimes;
+
+    /** The last due time of the current record, unless that is a dead letter, whose own headers follow those of the failed record. */
+    private @Nullable ByteString due;
+
     // The times of the current batch.
     private long highestMs;
     private boolean usesAppendTime;
@@ -65,6 +73,7 @@ public final class BatchCheck {
         this.maxRecordBytes = maxRecordBytes;
         this.policy = policy;
         this.configured = configured;
+        this.checksDueTimes = configured;
     }
 
     /** Returns the times of the records, for the index. */
@@ -160,6 +169,7 @@ public final class BatchCheck {
         int headers = 0;
         long timeMs = BatchWriter.BATCH_TIME;
         long size = 0;
+        due = null;
         for (int field = in.readTag(); field != 0; field = in.readTag()) {
             switch (WireFormat.getTagFieldNumber(field)) {
                 case RECORD_KEY -> {
@@ -192,6 +202,13 @@ public final class BatchCheck {
         if (deletes && (!hasKey || valueBytes > 0)) {
             throw ServiceException.invalid(named(ordinal) + " is a delete "
                     + (hasKey ? "with a value" : "without a key") + "; a delete must have a key and no value");
+        }
+        if (due != null) {
+            try {
+                var _ = DueHeader.parse(due.asReadOnlyByteBuffer());
+            } catch (IllegalArgumentException e) {
+                throw ServiceException.invalid("in " + named(ordinal) + ", " + e.getMessage());
+            }
         }
         if (headers > MAX_HEADERS + (configured ? 0 : LETTER_HEADERS)) {
             throw tooLarge(
@@ -244,27 +261,41 @@ public final class BatchCheck {
         return in.readRawVarint64();
     }
 
-    private static long header(CodedInputStream in, int length) throws IOException {
+    private long header(CodedInputStream in, int length) throws IOException {
         int outer = in.pushLimit(length);
         long size = 0;
+        String name = "";
+        ByteString value = ByteString.EMPTY;
         for (int field = in.readTag(); field != 0; field = in.readTag()) {
-            size += switch (WireFormat.getTagFieldNumber(field)) {
-                case HEADER_NAME -> name(in, field);
-                case HEADER_VALUE -> skipBytes(in, field);
-                default -> skip(in, field);
-            };
+            int number = WireFormat.getTagFieldNumber(field);
+            if (number == HEADER_NAME) {
+                ByteString bytes = name(in, field);
+                size += bytes.size();
+                name = checksDueTimes ? bytes.toStringUtf8() : "";
+            } else if (number == HEADER_VALUE && (DueHeader.isNamed(name) || (checksDueTimes && name.isEmpty()))) {
+                requireLengthDelimited(field);
+                value = in.readBytes();
+                size += value.size();
+            } else {
+                size += number == HEADER_VALUE ? skipBytes(in, field) : skip(in, field);
+            }
         }
         in.popLimit(outer);
+        if (DueHeader.isNamed(name)) {
+            due = value;
+        } else if (name.startsWith("walnut-dead-letter-")) {
+            due = null;
+        }
         return size;
     }
 
-    private static int name(CodedInputStream in, int tag) throws IOException {
+    private static ByteString name(CodedInputStream in, int tag) throws IOException {
         requireLengthDelimited(tag);
         ByteString name = in.readBytes();
         if (!name.isValidUtf8()) {
             throw new IOException("the name of a header is not UTF-8");
         }
-        return name.size();
+        return name;
     }
 
     private static int skipBytes(CodedInputStream in, int tag) throws IOException {

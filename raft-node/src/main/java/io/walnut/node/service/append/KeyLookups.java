@@ -1,5 +1,6 @@
 package io.walnut.node.service.append;
 
+import io.walnut.node.batch.DueHeader;
 import io.walnut.node.keys.IdempotencyLog;
 import io.walnut.node.keys.KeyPartitions;
 import io.walnut.node.keys.KeyVersion;
@@ -445,9 +446,12 @@ public final class KeyLookups {
         try {
             for (BatchView record = new BatchView().over(records); record.next() && record.ordinal() < count; ) {
                 List<ByteBuffer> headers = new ArrayList<>();
+                boolean[] delayed = {false};
                 record.eachHeader((name, value) -> {
-                    if (!name.startsWith(
-                            io.walnut.client.Record.TRACE_HEADER_PREFIX)) { // a repeat belongs to another trace
+                    delayed[0] |= name.equals(DueHeader.DELAY);
+                    // A repeat belongs to another trace, and has counted its delay from a later time.
+                    if (!name.startsWith(io.walnut.client.Record.TRACE_HEADER_PREFIX)
+                            && !(delayed[0] && DueHeader.isNamed(name))) {
                         headers.add(StandardCharsets.UTF_8.encode(name));
                         headers.add(value.slice());
                     }

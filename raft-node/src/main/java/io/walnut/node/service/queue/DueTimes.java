@@ -1,15 +1,14 @@
 package io.walnut.node.service.queue;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.walnut.node.batch.DueHeader;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.call.ServiceException;
-import io.walnut.text.Printable;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.command.Settlement;
 import io.walnut.wal.record.BatchView;
-import java.time.DateTimeException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -91,12 +90,11 @@ final class DueTimes {
     }
 
     /** Returns the last header of that name, as Kafka's clients would. */
-    private static @Nullable String header(BatchView record) {
-        List<String> values = new ArrayList<>();
+    private static @Nullable ByteBuffer header(BatchView record) {
+        List<ByteBuffer> values = new ArrayList<>();
         record.eachHeader((name, value) -> {
-            if (name.equals(io.walnut.client.Record.DUE_HEADER)) {
-                values.add(UTF_8.decode(value.slice(value.position(), Math.min(value.remaining(), 64)))
-                        .toString());
+            if (DueHeader.isNamed(name)) {
+                values.add(value.slice());
             }
         });
         return values.isEmpty() ? null : values.getLast();
@@ -105,20 +103,11 @@ final class DueTimes {
     /**
      * Returns the time until a job is due, capped at the longest allowed delay. A job that is due later is checked again after that delay.
      */
-    private long delayMs(@Nullable String due) {
+    private long delayMs(@Nullable ByteBuffer due) {
         if (due == null) {
             return 0;
         }
-        try {
-            Duration left = Duration.between(Instant.ofEpochMilli(nowMs), Instant.parse(due.strip()));
-            return Math.clamp(TimeUnit.MILLISECONDS.convert(left.plusNanos(999_999)), 0, QueueSettings.MAX_DURATION_MS);
-        } catch (DateTimeException e) {
-            String found = Printable.quoted(due);
-            throw new IllegalArgumentException(
-                    "the header " + io.walnut.client.Record.DUE_HEADER + " is "
-                            + found.substring(0, Math.min(found.length(), 100))
-                            + "; expected a time such as 2026-01-31T09:30:00Z",
-                    e);
-        }
+        Duration left = Duration.between(Instant.ofEpochMilli(nowMs), DueHeader.parse(due));
+        return Math.clamp(TimeUnit.MILLISECONDS.convert(left.plusNanos(999_999)), 0, QueueSettings.MAX_DURATION_MS);
     }
 }
