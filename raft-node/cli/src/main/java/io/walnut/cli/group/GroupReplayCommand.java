@@ -19,8 +19,10 @@ import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.node.batch.DueHeader;
 import io.walnut.text.Printable;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -236,6 +238,7 @@ final class GroupReplayCommand extends ClientCommand {
                 return;
             }
             Original original = original(letter, stored);
+            requireValidDueTime(original.record);
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }
@@ -253,6 +256,11 @@ final class GroupReplayCommand extends ClientCommand {
                 return inLetter;
             }
             LogDetails origin = origins.log(letter);
+            if (target == null && stored.key().isPresent() && origin.settings().indexKeys()) {
+                throw new BadInputException(
+                        "log '" + letter.log() + "' keeps the history of its keys, which would then have the"
+                                + " record twice; replay into another log with --to");
+            }
             if (target == null && !force) {
                 requireHarmless(origin);
             }
@@ -356,6 +364,18 @@ final class GroupReplayCommand extends ClientCommand {
             }
             terminal.err().println("walnut: " + (dryRun ? "would skip " : "skipping ") + letter);
             skipped++;
+        }
+    }
+
+    /** The cluster would refuse the record. */
+    private static void requireValidDueTime(Record record) throws BadLetterException {
+        try {
+            var _ = record.headers().stream()
+                    .filter(header -> DueHeader.isNamed(header.name()))
+                    .reduce((_, last) -> last)
+                    .map(header -> DueHeader.parse(ByteBuffer.wrap(header.value())));
+        } catch (IllegalArgumentException e) {
+            throw new BadLetterException(String.valueOf(e.getMessage()));
         }
     }
 
