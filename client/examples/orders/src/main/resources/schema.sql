@@ -7,5 +7,7 @@ create table if not exists outbox (
     -- The idempotency key. Unlike the position, it is not given out again after a restore of the database.
     id uuid not null default gen_random_uuid(),
     key text not null,
-    value text not null
+    value text not null,
+    -- A row that the log would refuse must not get in, because it would hold up all later ones.
+    check (octet_length(key) + octet_length(value) <= 1000000)
 );
