@@ -66,8 +66,8 @@ final class ReplayCommand implements Callable<Integer> {
         }
         String before = verdict(results);
         try {
-            Runner.Ran ran =
-                    new Runner(options, null, null).run(out, spec.commandLine().getErr(), now -> print(before, now));
+            Runner.Ran ran = new Runner(options, null, 0, null)
+                    .run(out, spec.commandLine().getErr(), now -> print(before, now));
             return CheckCommand.code(ran.result().broken(), ran.result().good());
         } catch (IllegalArgumentException e) {
             throw new ParameterException(spec.commandLine(), e.getMessage(), e);

@@ -69,6 +69,13 @@ final class RunCommand implements Callable<Integer> {
     int nodes;
 
     @Option(
+            names = "--port",
+            paramLabel = "PORT",
+            description =
+                    "Client port of the first node, as for 'up' (default: free ports). Only for the backend process.")
+    int port;
+
+    @Option(
             names = "--workload",
             paramLabel = "NAME",
             defaultValue = "append-read",
@@ -161,6 +168,10 @@ final class RunCommand implements Callable<Integer> {
         if (nodes < 1 || nodes > MOST_NODES) {
             throw new ParameterException(spec.commandLine(), "--nodes is " + nodes + "; expected 1 to " + MOST_NODES);
         }
+        int highestPort = 65_536 - 10 * nodes;
+        if (port < 0 || port > highestPort) {
+            throw new ParameterException(spec.commandLine(), "--port is " + port + "; expected 1 to " + highestPort);
+        }
         if (rate != null && !(rate > 0)) {
             throw new ParameterException(spec.commandLine(), "--rate is " + rate + "; expected more than 0");
         }
@@ -188,7 +199,7 @@ final class RunCommand implements Callable<Integer> {
                     hold == null ? null : Duration.ofSeconds(hold),
                     name == null ? backend + "-" + workload : name);
             PrintWriter to = spec.commandLine().getOut();
-            ran = new Runner(options, program, ledger)
+            ran = new Runner(options, program, port, ledger)
                     .run(out, spec.commandLine().getErr(), all -> RunOutput.print(all, form.output(), to));
         } catch (IllegalArgumentException e) {
             throw new ParameterException(spec.commandLine(), e.getMessage(), e);

@@ -52,15 +52,17 @@ final class Runner {
     /**
      * Checks the options without starting anything.
      *
+     * @param firstPort the client port of the first node; 0 for free ports
      * @param ledger directory of the ledger to add the run to; null for none
      * @throws IllegalArgumentException if the options name something that does not exist, a backend that cannot run on this
      *     machine, or a fault that it cannot inject
      */
-    Runner(RunOptions options, @Nullable ProgramOptions program, @Nullable Path ledger) {
+    Runner(RunOptions options, @Nullable ProgramOptions program, int firstPort, @Nullable Path ledger) {
         this.program = program;
         this.options = options;
         this.ledger = ledger;
-        this.backend = ClusterBackends.named(options.backend());
+        ClusterBackend named = ClusterBackends.named(options.backend());
+        this.backend = firstPort == 0 ? named : named.withFirstPort(firstPort);
         this.workload = Workloads.named(options.workload());
         this.faults = Faults.named(options.faults());
         backend.missing().ifPresent(what -> {

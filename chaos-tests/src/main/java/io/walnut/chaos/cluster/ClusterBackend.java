@@ -29,6 +29,16 @@ public interface ClusterBackend {
      */
     Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException;
 
+    /**
+     * Returns this backend with a fixed client port for the first node.
+     *
+     * @throws IllegalArgumentException if its ports cannot be chosen
+     */
+    default ClusterBackend withFirstPort(int port) {
+        throw new IllegalArgumentException("the ports of the backend '" + name()
+                + "' cannot be chosen; leave out --port, or use the backend 'process'");
+    }
+
     /** Creates a cluster without Kafka ports. */
     default Cluster create(Path directory, int nodes, long seed) throws IOException {
         return create(directory, nodes, seed, false);

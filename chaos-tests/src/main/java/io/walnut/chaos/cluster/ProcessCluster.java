@@ -31,6 +31,22 @@ public final class ProcessCluster implements Cluster, Processes, DataFiles, Outp
 
     /** Creates clusters of this kind. */
     public static final class Kind implements ClusterBackend {
+        private final int firstPort;
+
+        /** Uses free ports. */
+        public Kind() {
+            this(0);
+        }
+
+        private Kind(int firstPort) {
+            this.firstPort = firstPort;
+        }
+
+        @Override
+        public ClusterBackend withFirstPort(int port) {
+            return new Kind(port);
+        }
+
         @Override
         public String name() {
             return KIND;
@@ -53,7 +69,7 @@ public final class ProcessCluster implements Cluster, Processes, DataFiles, Outp
 
         @Override
         public Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException {
-            LocalCluster.Settings settings = NodeSettings.of(nodes, seed);
+            LocalCluster.Settings settings = NodeSettings.of(nodes, seed).firstPort(firstPort);
             return new ProcessCluster(
                     LocalCluster.create(directory, kafka ? settings.kafka().rest() : settings));
         }

@@ -18,6 +18,11 @@ final class ProgramSupervisor implements AutoCloseable {
     private static final Duration STOP_TIME = Duration.ofSeconds(10);
     private static final Duration POLL = Duration.ofMillis(20);
 
+    /** A program is not started again if each of its first so many runs has failed within {@link #SHORT_RUN}. */
+    static final int FAILED_STARTS = 20;
+
+    static final Duration SHORT_RUN = Duration.ofSeconds(10);
+
     private final ProcessBuilder command;
     private final Random random;
     private final LongSupplier clock;
@@ -27,6 +32,7 @@ final class ProgramSupervisor implements AutoCloseable {
 
     private volatile @Nullable Duration killEvery;
     private volatile @Nullable IOException failure;
+    private volatile boolean hasStayedUp;
 
     ProgramSupervisor(ProcessBuilder command, @Nullable Duration killEvery, long seed, LongSupplier clock) {
         this.command = command;
@@ -41,7 +47,7 @@ final class ProgramSupervisor implements AutoCloseable {
 
     private void supervise() {
         try {
-            while (runOnce() && !stopped.await(RESTART_PAUSE.toMillis(), TimeUnit.MILLISECONDS)) {}
+            while (runOnce() && !neverStaysUp() && !stopped.await(RESTART_PAUSE.toMillis(), TimeUnit.MILLISECONDS)) {}
         } catch (IOException e) {
             failure = e;
         } catch (InterruptedException e) {
@@ -53,9 +59,13 @@ final class ProgramSupervisor implements AutoCloseable {
     private boolean runOnce() throws IOException, InterruptedException {
         Duration mean = killEvery;
         long killNanos = clock.getAsLong() + (mean == null ? 0 : (long) (mean.toNanos() * random.nextDouble(0.5, 1.5)));
+        long beganNanos = clock.getAsLong();
         Process process = command.start();
         try {
             while (!process.waitFor(POLL)) {
+                if (clock.getAsLong() - beganNanos > SHORT_RUN.toNanos()) {
+                    hasStayedUp = true;
+                }
                 if (stopped.getCount() == 0) {
                     end(process, STOP_TIME);
                     return false;
@@ -86,6 +96,10 @@ final class ProgramSupervisor implements AutoCloseable {
         }
         all.forEach(ProcessHandle::destroyForcibly);
         process.waitFor();
+    }
+
+    boolean neverStaysUp() {
+        return !hasStayedUp && exits.size() >= FAILED_STARTS && exits.stream().allMatch(ProgramVerdict.Exit::isCrash);
     }
 
     void stopKilling() {

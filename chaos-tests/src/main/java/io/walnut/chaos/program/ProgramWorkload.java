@@ -70,6 +70,11 @@ public final class ProgramWorkload implements Workload, AutoCloseable {
     }
 
     @Override
+    public boolean hasGivenUp() {
+        return supervisor != null && supervisor.neverStaysUp();
+    }
+
+    @Override
     public int clients(int suggested) {
         return beside.clients(suggested);
     }
@@ -101,7 +106,17 @@ public final class ProgramWorkload implements Workload, AutoCloseable {
             program.stopKilling();
             program.requireStarted();
             String check = options.check();
-            verdict = check == null ? judgeExits(program.exits()) : check(check, nodes, program);
+            if (program.neverStaysUp()) {
+                verdict = new ProgramVerdict(
+                        Outcome.FAILED,
+                        "the program never stayed up: it failed " + ProgramSupervisor.FAILED_STARTS
+                                + " times, each within " + ProgramSupervisor.SHORT_RUN.toSeconds()
+                                + " s, so the run was ended; its output is in " + PROGRAM_LOG,
+                        program.exits(),
+                        endOf(directory.resolve(PROGRAM_LOG)));
+            } else {
+                verdict = check == null ? judgeExits(program.exits()) : check(check, nodes, program);
+            }
         }
         beside.finish(walnut, nodes, recorder);
     }

@@ -377,7 +377,7 @@ public final class ChaosRun {
         try (Clients clients = new Clients(workload, () -> client(DEADLINE), records)) {
             String stall = awaitProgress(records, clients, "before the first fault");
             long end = records.now() + settings.time.toNanos();
-            while (records.now() < end && !stopped && stall.isEmpty()) {
+            while (records.now() < end && !stopped && stall.isEmpty() && !settings.workload.hasGivenUp()) {
                 if (settings.hold == null) {
                     injector.period();
                     if (settings.workload.needsRecovery()) {

@@ -19,6 +19,11 @@ public interface Workload {
         return false;
     }
 
+    /** Returns whether further faults would show nothing, so that the run should end now. */
+    default boolean hasGivenUp() {
+        return false;
+    }
+
     /** Returns whether the cluster must have recovered from each group of faults before the next one begins. */
     default boolean needsRecovery() {
         return false;

@@ -101,6 +101,25 @@ class ProgramRunTest {
                 .contains("No verdict: the check exited with 5");
     }
 
+    @Test
+    @Tag("slow")
+    void aProgramThatNeverStaysUpEndsTheRun() {
+        assertThat(run(
+                        "--minutes=60",
+                        "--faults=none",
+                        "--nodes=1",
+                        "--port=24680",
+                        "--check=true",
+                        "--",
+                        "sh",
+                        "-c",
+                        "echo $WALNUT_ENDPOINTS; exit 1"))
+                .as("%s", output)
+                .isEqualTo(7);
+
+        assertThat(output.toString()).contains("the program never stayed up", "127.0.0.1:24680");
+    }
+
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
