@@ -5,6 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.walnut.node.http.api.Route.Call;
+import io.walnut.node.security.Scope;
+import io.walnut.node.service.GroupOperations;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;
@@ -53,7 +55,8 @@ record TopicRoutes(NodeService service) {
         var page = service.topics()
                 .list(call.context(), "", query.text("contains"), query.text("after"), limit, Consistency.LOCAL);
         ArrayNode topics = answer.putArray("topics");
-        page.topics().forEach(topic -> LogFields.put(topics.addObject(), topic));
+        page.topics()
+                .forEach(topic -> LogFields.put(topics.addObject(), topic).put("internal", isInternal(topic.name())));
         page.nextAfter().ifPresent(after -> answer.put("next_after", after));
         markIfStale(answer);
     }
@@ -74,6 +77,15 @@ record TopicRoutes(NodeService service) {
                         .put("name", log.name())
                         .put("record_count", service.logs().recordCount(log)));
         markIfStale(answer);
+    }
+
+    /** Returns whether Walnut keeps a log for its own purposes. */
+    private boolean isInternal(String name) {
+        return name.startsWith(Scope.INTERNAL)
+                || service.catalog()
+                        .find(name)
+                        .filter(GroupOperations::isRoster)
+                        .isPresent();
     }
 
     private void search(Call call, ObjectNode answer) throws ApiException, ServiceException, IOException {

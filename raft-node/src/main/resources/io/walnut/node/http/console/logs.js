@@ -56,10 +56,13 @@ async function refreshList() {
   if (!answer) return;
   if (answer.error) return show($('list-note'), sentence(answer.message) + '.');
   const grew = log => ends.has(log.id) && log.last_append !== ends.get(log.id);
-  show($('log-list'), answer.topics.map(log => h('li', {'data-key': log.name},
+  const item = log => h('li', {'data-key': log.name},
     h('a', {'href': '#logs/' + log.name, 'aria-current': log.name === open.name ? 'true' : undefined},
       h('span', {class: grew(log) ? 'name growing' : 'name'}, visible(log.name)), ' ',
-      h('span', {class: 'muted', title: 'records'}, log.sealed && 'sealed · ', log.partitions > 0 && count(log.partitions, 'partition') + ' · ', compact(log.record_count))))));
+      h('span', {class: 'muted', title: 'records'}, log.sealed && 'sealed · ', log.partitions > 0 && count(log.partitions, 'partition') + ' · ', compact(log.record_count))));
+  const internal = answer.topics.filter(log => log.internal);
+  show($('log-list'), answer.topics.filter(log => !log.internal).map(item), internal.length > 0 &&
+    h('li', {'data-key': ' internal'}, h('details', {}, h('summary', {}, `Walnut's own logs (${internal.length})`), h('ul', {}, internal.map(item)))));
   ends = new Map(answer.topics.map(log => [log.id, log.last_append]));
   page.next = answer.next_after;
   $('more-logs').hidden = page.next === undefined;
