@@ -349,6 +349,17 @@ groups:
             {{ if $labels.cursor }}Cursor {{ $labels.cursor }} of log {{ $labels.log }}{{ else }}A cursor that the metrics do not name{{ end }}
             has not moved for {{ $value | humanizeDuration }}.
           runbook_url: docs/operate/runbooks.md#walnutconsumerstuck
+      - alert: WalnutWorkerFailing
+        expr: max by (namespace, job, log, cursor, error_type) (walnut_worker_failing_offset) >= 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A worker cannot get past a record.
+          description: >-
+            Group {{ $labels.cursor }} fails at offset {{ $value | printf "%.0f" }} of log {{ $labels.log }} with {{ $labels.error_type }}.
+            Run 'walnut group describe {{ $labels.cursor }}' for the whole error.
+          runbook_url: docs/operate/runbooks.md#walnutworkerfailing
       - alert: WalnutConsumerLagHigh
         expr: max by (namespace, job, log, cursor) (walnut_cursor_lag_seconds) > 3600
         for: 15m

@@ -26,6 +26,7 @@ tests:
       - {series: 'walnut_cursor_stalled_seconds{instance="b", log="l", cursor="bad"}', values: 601x16}
       - {series: 'walnut_cursor_stalled_seconds{instance="b", log="l", cursor="good"}', values: 600x16}
       - {series: 'walnut_cursor_stalled_seconds{instance="b", job="bad-unnamed"}', values: 601x16}
+      - {series: 'walnut_worker_failing_offset{instance="b", log="l", cursor="bad", error_type="E"}', values: 0x16}
       - {series: 'walnut_cursor_lag_seconds{instance="b", log="l", cursor="bad-slow"}', values: 3601x16}
       - {series: 'walnut_cursor_lag_seconds{instance="b", log="l", cursor="good"}', values: 3600x16}
     promql_expr_test:
@@ -34,6 +35,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="WalnutConsumerStuck", log="l", cursor="bad"}', value: 1}
           - {labels: '{alertname="WalnutConsumerStuck", job="bad-unnamed"}', value: 1}
+          - {labels: '{alertname="WalnutWorkerFailing", log="l", cursor="bad", error_type="E"}', value: 1}
           - {labels: '{alertname="WalnutConsumerLagHigh", log="l", cursor="bad-slow"}', value: 1}
   - name: queues whose jobs fail, or whose dead letters are not written
     interval: 1m

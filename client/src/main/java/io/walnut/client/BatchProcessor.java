@@ -42,6 +42,9 @@ final class BatchProcessor {
             int maxRecords,
             @Nullable DeadLetterPolicy deadLetters) {}
 
+    /** A call of the handler, for so many records from an offset on. */
+    record Call(long offset, int records, long beganNanos) {}
+
     private final Walnut walnut;
     private final CursorLease lease;
     private final Options options;
@@ -50,6 +53,9 @@ final class BatchProcessor {
 
     /** The records behind the cursor that need no results stored. They share a commit, so that a quick handler stays quick. */
     private final List<StoredRecord> finished = new ArrayList<>();
+
+    /** The latest call of the handler, until its records are behind the cursor or finished. */
+    private volatile @Nullable Call call;
 
     private long storeByNanos;
     private long cursor;
@@ -69,6 +75,12 @@ final class BatchProcessor {
 
     long cursor() {
         return cursor;
+    }
+
+    /** Returns the call whose records hold up the log, if there is one. Thread-safe. */
+    @Nullable
+    Call call() {
+        return call;
     }
 
     /** Moves the cursor past all of the records, unless the work is stopped first. */
@@ -151,6 +163,7 @@ final class BatchProcessor {
             if (finished.isEmpty()) {
                 storeByNanos = System.nanoTime() + STORE_AFTER_NANOS;
             }
+            call = new Call(records.get(0).offset(), records.size(), System.nanoTime());
             List<LogAppend> results;
             try {
                 results = List.copyOf(Objects.requireNonNull(
@@ -165,6 +178,7 @@ final class BatchProcessor {
             }
             if (options.oneByOne() && results.isEmpty()) {
                 finished.addAll(records);
+                call = null;
                 if (System.nanoTime() - storeByNanos >= 0) {
                     storeFinished();
                 }
@@ -191,6 +205,7 @@ final class BatchProcessor {
             } catch (WalnutException e) {
                 return refused(e, records.size());
             }
+            call = null;
             if (++commitsAtLimit == COMMITS_BEFORE_GROWTH) {
                 setLimit((int) Math.min(options.maxRecords(), 2L * limit));
             }
@@ -236,6 +251,7 @@ final class BatchProcessor {
         DeadLetter letter = new DeadLetter(
                 lease.log(), record.offset(), lease.cursor(), policy.attempts(), DeadLetter.describe(failure), true);
         letter = storeAsMuchAsFits(letter, record, policy.log());
+        call = null;
         LOG.warn(
                 "group={} log={} offset={}: moved the record to the dead-letter log {}",
                 letter.group(),

@@ -13,6 +13,7 @@ import io.walnut.protocol.v1.ListGroupsRequest;
 import io.walnut.protocol.v1.ListGroupsResponse;
 import io.walnut.protocol.v1.SeekGroupRequest;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -48,6 +49,7 @@ public final class ConsumerGroups {
      * @param lettersToReplay the number of records in the dead-letter logs that no replay of this group has passed yet. If a log is shared,
      *     some of them may belong to other groups
      * @param paused whether the group is a paused queue
+     * @param state the first that applies of "paused", "stopped", "failing", "behind" and "up-to-date". Empty from a cluster before 0.6.0
      */
     public record Summary(
             String name,
@@ -59,7 +61,23 @@ public final class ConsumerGroups {
             Duration lagTime,
             List<String> deadLetterLogs,
             long lettersToReplay,
-            boolean paused) {
+            boolean paused,
+            String state) {
+        /** Describes a group without its state. */
+        public Summary(
+                String name,
+                Kind kind,
+                List<String> topics,
+                int members,
+                int aliveMembers,
+                long lag,
+                Duration lagTime,
+                List<String> deadLetterLogs,
+                long lettersToReplay,
+                boolean paused) {
+            this(name, kind, topics, members, aliveMembers, lag, lagTime, deadLetterLogs, lettersToReplay, paused, "");
+        }
+
         /** Describes a group without dead letters. */
         public Summary(
                 String name,
@@ -88,8 +106,23 @@ public final class ConsumerGroups {
      */
     public record Position(String log, long offset, long endOffset, long lag, Duration lagTime, String member) {}
 
-    /** A group with its members and positions. */
-    public record Description(Summary summary, List<Member> members, List<Position> positions) {}
+    /**
+     * Why a worker does not get past a record.
+     *
+     * @param offset that of the record, or of the first of the records that the handler got together
+     * @param records the number of those records; 0 if the failure did not concern any
+     * @param error empty if this client may not read the log
+     * @param first when the current leader first heard of it
+     */
+    public record Failure(String log, long offset, int records, String error, Instant first, Instant last) {}
+
+    /** A group with its members and positions, and up to 100 failures of its workers. */
+    public record Description(Summary summary, List<Member> members, List<Position> positions, List<Failure> failures) {
+        /** Describes a group without failures. */
+        public Description(Summary summary, List<Member> members, List<Position> positions) {
+            this(summary, members, positions, List.of());
+        }
+    }
 
     /**
      * The effect of a seek on one log.
@@ -139,6 +172,15 @@ public final class ConsumerGroups {
                                 at.getLag(),
                                 Duration.ofMillis(at.getLagMs()),
                                 at.getMember()))
+                        .toList(),
+                answer.getFailuresList().stream()
+                        .map(at -> new Failure(
+                                at.getLog(),
+                                at.getOffset(),
+                                at.getRecords(),
+                                at.getError(),
+                                Instant.ofEpochMilli(at.getFirstMs()),
+                                Instant.ofEpochMilli(at.getLastMs())))
                         .toList());
     }
 
@@ -250,6 +292,7 @@ public final class ConsumerGroups {
                 Duration.ofMillis(totals.getLagMs()),
                 List.copyOf(totals.getDeadLetterLogsList()),
                 totals.getLettersToReplay(),
-                totals.getPaused());
+                totals.getPaused(),
+                totals.getState());
     }
 }

@@ -25,6 +25,7 @@ final class LeasedLog {
     private final CountDownLatch ended = new CountDownLatch(1);
     private final CountDownLatch stopped = new CountDownLatch(1);
     private final GroupProgress progress;
+    private final FailureReports reports;
     private final Thread thread;
     private volatile @Nullable LogReader reader;
 
@@ -38,11 +39,13 @@ final class LeasedLog {
             CursorLease lease,
             BatchProcessor.Options options,
             GroupProgress progress,
+            FailureReports reports,
             Consumer<Throwable> onFailure) {
         this.walnut = walnut;
         this.lease = lease;
         this.options = options;
         this.progress = progress;
+        this.reports = reports;
         this.onFailure = onFailure;
         this.processor = new BatchProcessor(walnut, lease, options, stopped, onFailure);
         this.thread = ClientThreads.light("walnut-worker-" + lease.log(), this::run);
@@ -59,6 +62,15 @@ final class LeasedLog {
                 follow();
             }
         } catch (Exception | Error e) {
+            if (isWorking()) {
+                BatchProcessor.Call call = processor.call();
+                reports.add(
+                        name(),
+                        call == null ? processor.cursor() : call.offset(),
+                        call == null ? 0 : call.records(),
+                        e.getClass().getSimpleName(),
+                        DeadLetter.describe(e));
+            }
             onFailure.accept(e);
         } finally {
             stop();
@@ -145,6 +157,20 @@ final class LeasedLog {
             onFailure.accept(e);
         } finally {
             ended.countDown();
+        }
+    }
+
+    /** Reports a call of the handler that has not returned within a time. */
+    void reportIfSlowerThan(Duration time) {
+        BatchProcessor.Call call = processor.call();
+        Duration running = call == null ? Duration.ZERO : Duration.ofNanos(System.nanoTime() - call.beganNanos());
+        if (call != null && running.compareTo(time) > 0) {
+            reports.add(
+                    name(),
+                    call.offset(),
+                    call.records(),
+                    "SlowHandler",
+                    "the handler has not finished after " + running.toSeconds() + " s");
         }
     }
 

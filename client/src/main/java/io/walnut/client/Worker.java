@@ -46,6 +46,9 @@ import org.slf4j.LoggerFactory;
 public final class Worker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
 
+    /** After this time, the leader learns which records the handler is working on. */
+    private static final Duration SLOW_CALL = Duration.ofMinutes(1);
+
     /** Processes records. It is called for several logs at the same time, each in a thread of its own, which it may block. */
     @FunctionalInterface
     public interface Handler {
@@ -233,6 +236,7 @@ public final class Worker implements AutoCloseable {
     private final BatchProcessor.Options options;
     private final WorkerRoster roster;
     private final GroupProgress progress;
+    private final FailureReports reports;
     private final Map<String, LeasedLog> leased = new ConcurrentHashMap<>();
     private final CountDownLatch closing = new CountDownLatch(1);
 
@@ -254,8 +258,9 @@ public final class Worker implements AutoCloseable {
         this.logs = settings.logs;
         this.lease = settings.lease;
         this.onFailure = settings.onFailure;
-        this.options =
-                new BatchProcessor.Options(handler, oneByOne, settings.listener, settings.maxRecords, settings.deadLetters);
+        this.options = new BatchProcessor.Options(
+                handler, oneByOne, settings.listener, settings.maxRecords, settings.deadLetters);
+        this.reports = new FailureReports(walnut, group);
         this.roster = new WorkerRoster(walnut, group, lease);
         this.progress = new GroupProgress(walnut.cluster, group, settings.names, lease, this::topicResized);
     }
@@ -319,12 +324,14 @@ public final class Worker implements AutoCloseable {
         leased.values().removeIf(LeasedLog::hasEnded);
         CompletableFuture.allOf(working().stream().map(log -> log.extend(lease)).toArray(CompletableFuture<?>[]::new))
                 .join();
+        working().forEach(log -> log.reportIfSlowerThan(SLOW_CALL));
         Collection<String> all = logs.get();
         knownLogs = all.size();
         forbidden.retainAll(Set.copyOf(all));
         forbidden.stream().findFirst().ifPresent(this::take); // one in each round, in turn
         // The share of a worker must consist of logs that it can get, or the others would leave some unread.
-        List<String> others = all.stream().filter(log -> !forbidden.contains(log)).collect(Collectors.toCollection(ArrayList::new));
+        List<String> others =
+                all.stream().filter(log -> !forbidden.contains(log)).collect(Collectors.toCollection(ArrayList::new));
         int share = roster.renewAndShare(others);
         List<LeasedLog> working = working();
         working.stream().skip(share).forEach(LeasedLog::stop);
@@ -345,7 +352,7 @@ public final class Worker implements AutoCloseable {
         forbidden.remove(log);
         try {
             CursorLease taken = walnut.leaseCursor(log, group, name(), lease);
-            LeasedLog work = new LeasedLog(walnut, taken, options, progress, failure -> report(log, failure));
+            LeasedLog work = new LeasedLog(walnut, taken, options, progress, reports, failure -> report(log, failure));
             work.start(); // first, because the lease must not be extended if no thread can be started
             leased.put(log, work);
             return true;

@@ -6,6 +6,7 @@ import io.grpc.stub.StreamObserver;
 import io.walnut.node.service.GroupOperations;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.coordinator.ConsumerGroup;
+import io.walnut.node.service.cursor.WorkerFailures;
 import io.walnut.node.service.log.LetterLogs;
 import io.walnut.node.service.queue.QueueOperations;
 import io.walnut.node.service.queue.RecordCopies;
@@ -20,6 +21,8 @@ import io.walnut.protocol.v1.GroupServiceGrpc;
 import io.walnut.protocol.v1.GroupTotals;
 import io.walnut.protocol.v1.ListGroupsRequest;
 import io.walnut.protocol.v1.ListGroupsResponse;
+import io.walnut.protocol.v1.ReportFailureRequest;
+import io.walnut.protocol.v1.ReportFailureResponse;
 import io.walnut.protocol.v1.SeekGroupRequest;
 import io.walnut.protocol.v1.SeekGroupResponse;
 import io.walnut.wal.logs.QueueInfo;
@@ -32,12 +35,14 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
     private final GroupOperations groups;
     private final RecordCopies copies;
     private final LetterLogs letterLogs;
+    private final WorkerFailures failures;
     private final GrpcErrors errors;
 
     GroupService(NodeService service, GrpcErrors errors) {
         this.groups = service.groups();
         this.copies = service.copies();
         this.letterLogs = service.letterLogs();
+        this.failures = service.failures();
         this.errors = errors;
     }
 
@@ -75,6 +80,14 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                             .setLag(position.lag())
                             .setLagMs(position.lagMs())
                             .setMember(position.member()));
+            failures.of(CallContexts.current(), group)
+                    .forEach(failure -> response.addFailuresBuilder()
+                            .setLog(failure.log())
+                            .setOffset(failure.offset())
+                            .setRecords(failure.records())
+                            .setError(failure.error())
+                            .setFirstMs(failure.firstMs())
+                            .setLastMs(failure.lastMs()));
             for (ConsumerGroup.Position position : group.positions()) {
                 QueueInfo queue = position.queue();
                 if (queue != null) {
@@ -131,9 +144,27 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
         });
     }
 
+    @Override
+    public void reportFailure(ReportFailureRequest request, StreamObserver<ReportFailureResponse> client) {
+        errors.answer(client, () -> {
+            failures.report(
+                    CallContexts.current(),
+                    request.getLog(),
+                    request.getCursor(),
+                    request.getOffset(),
+                    Math.max(0, request.getRecords()),
+                    request.getErrorType(),
+                    request.getError());
+            return ReportFailureResponse.getDefaultInstance();
+        });
+    }
+
     private GroupTotals totals(ConsumerGroup group) {
         LetterLogs.Letters letters = letterLogs.of(CallContexts.current(), group.name(), group.queues());
+        boolean failing = letters.toReplay() > 0
+                || !failures.of(CallContexts.current(), group).isEmpty();
         return GroupTotals.newBuilder()
+                .setState(group.state(failing).text())
                 .addAllDeadLetterLogs(letters.logs())
                 .setLettersToReplay(letters.toReplay())
                 .setPaused(group.queues().stream()

@@ -112,6 +112,13 @@ public enum Metric {
             "Time for which the cursor has not moved although there was a record to read.",
             "cursor",
             "log"),
+    WALNUT_WORKER_FAILING_OFFSET(
+            CURSORS,
+            GAUGE,
+            "Offset of the record that a worker has told this node that it cannot get past.",
+            "cursor",
+            "log",
+            "error_type"),
     WALNUT_CURSOR_MEASUREMENT_AGE_SECONDS(CURSORS, GAUGE, "Time since this node measured the lag of cursors."),
     WALNUT_QUEUE_LOCKED_JOBS(CURSORS, GAUGE, "Jobs that consumers are working on.", "cursor", "log"),
     WALNUT_QUEUE_DELAYED_JOBS(

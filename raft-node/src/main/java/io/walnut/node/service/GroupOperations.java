@@ -207,7 +207,7 @@ public final class GroupOperations {
                 alive.merge(state.owner(), state.isLeased(nowMs), Boolean::logicalOr);
             }
             positions.add(queues.status(log, name)
-                    .map(queue -> position(log, queue))
+                    .map(queue -> position(log, name, queue))
                     .orElseGet(() -> position(log, state.offset(), state.isLeased(nowMs) ? state.owner() : "")));
         });
         ConsumerGroup.Kind kind = name.startsWith(ConsumerGroup.KAFKA_PREFIX)
@@ -275,10 +275,11 @@ public final class GroupOperations {
                 unread.records(),
                 unread.ageMs(replica.environment().millis()),
                 member,
-                null);
+                null,
+                unread.records());
     }
 
-    private ConsumerGroup.Position position(LogInfo log, QueueOperations.Status status) {
+    private ConsumerGroup.Position position(LogInfo log, String name, QueueOperations.Status status) {
         return new ConsumerGroup.Position(
                 log.name(),
                 catalog.names().topicOrLog(log.name()),
@@ -287,7 +288,11 @@ public final class GroupOperations {
                 status.queue().depth(),
                 status.oldestMs(),
                 "",
-                status.queue());
+                status.queue(),
+                replica.backlogs()
+                        .dueJobs(
+                                log, name, status.queue(), replica.environment().millis())
+                        .records());
     }
 
     /** A Kafka group has no offset in a partition that it has not read yet, but would read it from wherever its client chooses. */
@@ -451,8 +456,37 @@ public final class GroupOperations {
         return group.substring(ConsumerGroup.KAFKA_PREFIX.length());
     }
 
+    /** Returns the names of Kafka's groups by the names of their cursors, which cannot have all characters. Empty on a follower. */
+    public Map<String, String> kafkaNames(CallContext call) {
+        Map<String, String> names = new HashMap<>();
+        KafkaGroups coordinator = kafka;
+        if (coordinator != null) {
+            membersOfKafka(call, coordinator)
+                    .keySet()
+                    .forEach(group -> names.put(coordinator.cursorName(group), ConsumerGroup.KAFKA_PREFIX + group));
+        }
+        return names;
+    }
+
+    /** Returns the name of the cursors of a group. */
+    public String cursorName(String group) {
+        KafkaGroups coordinator = kafka;
+        return coordinator != null && group.startsWith(ConsumerGroup.KAFKA_PREFIX)
+                ? coordinator.cursorName(kafkaName(group))
+                : group;
+    }
+
+    private Map<String, Boolean> membersOfKafka(CallContext call, KafkaGroups coordinator) {
+        try {
+            leader.requireLeader();
+            return coordinator.list(call.withTimeout(Duration.ofSeconds(1)));
+        } catch (ServiceException e) {
+            return Map.of();
+        }
+    }
+
     /**
-     * Returns, for each cursor name, whether its group has a live member, as far as this node knows without a long wait. The result omits
+     * Returns, for the name of each group, whether it has a live member, as far as this node knows without a long wait. The result omits
      * cursors that programs move themselves. On a follower, it also omits Kafka groups.
      */
     public Map<String, Boolean> activity(CallContext call, Set<String> names) {
@@ -466,14 +500,8 @@ public final class GroupOperations {
         }
         KafkaGroups coordinator = kafka;
         if (coordinator != null && names.stream().anyMatch(name -> name.startsWith(ConsumerGroup.KAFKA_PREFIX))) {
-            try {
-                leader.requireLeader();
-                coordinator
-                        .list(call.withTimeout(Duration.ofSeconds(1)))
-                        .forEach((group, hasMembers) -> active.put(ConsumerGroup.KAFKA_PREFIX + group, hasMembers));
-            } catch (ServiceException e) {
-                return active;
-            }
+            membersOfKafka(call, coordinator)
+                    .forEach((group, hasMembers) -> active.put(ConsumerGroup.KAFKA_PREFIX + group, hasMembers));
         }
         return active;
     }

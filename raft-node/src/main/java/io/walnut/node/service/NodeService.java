@@ -1,6 +1,7 @@
 package io.walnut.node.service;
 
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.metrics.Metric;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.service.append.AppendMeter;
 import io.walnut.node.service.append.AppendOperations;
@@ -18,6 +19,7 @@ import io.walnut.node.service.coordinator.CoordinatorOperations;
 import io.walnut.node.service.coordinator.ShareQueues;
 import io.walnut.node.service.cursor.CursorOperations;
 import io.walnut.node.service.cursor.LagOperations;
+import io.walnut.node.service.cursor.WorkerFailures;
 import io.walnut.node.service.log.DeletedLogOperations;
 import io.walnut.node.service.log.LetterLogs;
 import io.walnut.node.service.log.LogCatalog;
@@ -66,6 +68,7 @@ public final class NodeService implements AutoCloseable {
     private final JobOperations jobs;
     private final DeadLetters deadLetters;
     private final RecordCopies copies;
+    private final WorkerFailures failures;
     private final LagOperations lag;
     private final ProducerOperations producers;
     private final TransactionOperations transactions;
@@ -140,6 +143,9 @@ public final class NodeService implements AutoCloseable {
         this.deadLetters = new DeadLetters(replica, leader, names, config, new AppendMeter(metrics));
         this.groups = new GroupOperations(replica, leader, lookup, shares, catalog, topics, cursors, queues);
         this.lag = new LagOperations(replica, calls, environment, config.cursorsInMetrics());
+        this.failures = new WorkerFailures(replica, leader, calls);
+        metrics.seriesOfLogs(
+                Metric.WALNUT_WORKER_FAILING_OFFSET, visible -> failures.series(visible, config.cursorsInMetrics()));
         this.copies = new RecordCopies(replica, lookup, appends);
         this.producers = new ProducerOperations(replica, leader, lookup, wait, calls);
         this.access = new AccessOperations(
@@ -223,6 +229,10 @@ public final class NodeService implements AutoCloseable {
 
     public JobOperations jobs() {
         return jobs;
+    }
+
+    public WorkerFailures failures() {
+        return failures;
     }
 
     public RecordCopies copies() {

@@ -207,6 +207,11 @@ final class StandInCoordinator implements KafkaGroups {
     }
 
     @Override
+    public String cursorName(String group) {
+        return "kafka/" + group;
+    }
+
+    @Override
     public Optional<State> describe(CallContext call, String group) {
         List<ConsumerGroup.Member> members =
                 hasMember ? List.of(new ConsumerGroup.Member("member", true, "")) : List.of();

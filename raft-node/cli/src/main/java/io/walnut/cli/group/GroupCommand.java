@@ -11,9 +11,11 @@ import io.walnut.client.ConsumerGroups;
 import io.walnut.client.OffsetSelector;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.node.service.coordinator.GroupState;
 import io.walnut.text.Printable;
 import io.walnut.text.ShellWord;
 import java.io.IOException;
+import java.time.temporal.ChronoUnit;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -107,19 +109,17 @@ public final class GroupCommand implements Runnable {
                 group.lagTime().toSeconds(),
                 output == Output.TABLE ? String.join(",", group.topics()) : group.topics(),
                 group.lettersToReplay(),
-                state(group));
+                group.state().isEmpty() ? stateInOlderCluster(group) : group.state());
     }
 
-    /** The cluster does not know the consumers of a queue or of a plain cursor, so those are never "stopped". */
-    private static String state(ConsumerGroups.Summary group) {
+    private static String stateInOlderCluster(ConsumerGroups.Summary group) {
         boolean hasMembers = group.kind() == ConsumerGroups.Kind.WORKER || group.kind() == ConsumerGroups.Kind.KAFKA;
-        if (group.paused()) {
-            return "paused";
-        }
-        if (hasMembers && group.aliveMembers() == 0) {
-            return "stopped";
-        }
-        return group.lettersToReplay() > 0 ? "failing" : group.lag() > 0 ? "behind" : "up-to-date";
+        return GroupState.of(
+                        group.paused(),
+                        hasMembers && group.aliveMembers() == 0,
+                        group.lettersToReplay() > 0,
+                        group.lag())
+                .text();
     }
 
     @Command(
@@ -146,9 +146,11 @@ public final class GroupCommand implements Runnable {
     @Command(
             name = "describe",
             mixinStandardHelpOptions = true,
-            description = "Show the members of a group, its position in each log, and its newest dead letters.")
+            description =
+                    "Show the members of a group, its position in each log, where its workers fail, and its newest dead letters.")
     static final class Describe extends ClientCommand implements PrintingCommand {
         private static final List<String> MEMBER = List.of("member", "alive", "client");
+        private static final List<String> FAILURE = List.of("failing_log", "offset", "records", "since", "error");
         private static final List<String> POSITION =
                 List.of("log", "offset", "end_offset", "lag", "lag_seconds", "member");
 
@@ -182,10 +184,20 @@ public final class GroupCommand implements Runnable {
                             at.lagTime().toSeconds(),
                             at.member()))
                     .toList();
+            var failures = group.failures().stream()
+                    .map(at -> row(
+                            FAILURE,
+                            at.log(),
+                            at.offset(),
+                            at.records(),
+                            at.first().truncatedTo(ChronoUnit.SECONDS).toString(),
+                            at.error()))
+                    .toList();
             var letters = NewestLetters.of(walnut, group.summary(), terminal);
             if (client.output != Output.TABLE) {
                 fields.put("dead_letter_logs", group.summary().deadLetterLogs());
                 fields.put("letters", letters);
+                fields.put("failures", failures);
                 fields.put("members", members);
                 fields.put("positions", positions);
                 client.output.print(terminal, fields);
@@ -198,6 +210,10 @@ public final class GroupCommand implements Runnable {
             }
             terminal.print("");
             client.output.print(terminal, POSITION, positions);
+            if (!failures.isEmpty()) {
+                terminal.print("");
+                client.output.print(terminal, FAILURE, failures);
+            }
             if (!letters.isEmpty()) {
                 terminal.print("");
                 client.output.print(terminal, NewestLetters.COLUMNS, letters);

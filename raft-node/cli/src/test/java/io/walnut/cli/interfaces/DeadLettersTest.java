@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.google.common.hash.Hashing;
 import io.walnut.client.CursorMove;
 import io.walnut.client.DeadLetter;
@@ -21,6 +22,7 @@ import io.walnut.client.WalnutException;
 import io.walnut.client.Worker;
 import io.walnut.protocol.v1.CopyRecordRequest;
 import io.walnut.protocol.v1.GroupServiceGrpc;
+import io.walnut.testing.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -28,6 +30,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -198,6 +201,43 @@ class DeadLettersTest {
 
         ports.cli("group replay g " + name + ".dead --to " + name + ".again");
         assertThat(records(name + ".again").getFirst().value()).hasSize(1_000);
+    }
+
+    @Test
+    void aStuckWorkerShowsItsRecordAndErrorUntilItGetsOn() throws Exception {
+        walnut.createLog("stuck");
+        walnut.append("stuck", record("good"), record("poison"));
+        var fixed = new AtomicBoolean();
+        try (Worker _ = walnut.worker("stuck", "stuck")
+                .lease(Duration.ofSeconds(2))
+                .startForEach((_, record) -> {
+                    if (record.offset() == 1 && !fixed.get()) {
+                        throw new IllegalStateException("no such currency");
+                    }
+                    return List.of();
+                })) {
+            Await.await(
+                    "the report",
+                    () -> walnut.cursor("stuck", "stuck").isPresent()
+                            && !walnut.groups().describe("stuck").failures().isEmpty());
+            for (JsonNode group : List.of(ports.cli("group describe stuck"), ports.console("group?name=stuck"))) {
+                assertThat(group.at("/failures/0/offset").asLong()).isOne();
+                assertThat(group.at("/failures/0/error").asText()).contains("no such currency");
+                assertThat(group.get("state").asText()).isEqualTo("failing");
+            }
+            fixed.set(true);
+            Await.await("the record", () -> walnut.cursor("stuck", "stuck").orElseThrow() == 2);
+            assertThat(walnut.groups().describe("stuck").failures()).isEmpty();
+        }
+    }
+
+    @Test
+    void aReplayDoesNotRepeatAnEventInItsHistory() throws Exception {
+        walnut.createLog("events", LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.append("events", Record.of(new byte[1], new byte[1]));
+        failAll(Consumer.WORKER, "events");
+        assertThat(ports.run("", "group replay g events.dead --force").err()).contains("the history of its keys");
+        assertThat(walnut.describe("events").endOffset()).isOne();
     }
 
     @Test

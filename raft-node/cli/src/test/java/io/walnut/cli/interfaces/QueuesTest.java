@@ -49,7 +49,10 @@ import org.apache.kafka.clients.admin.NewPartitions;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringDeserializer;
+import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -476,11 +479,62 @@ class QueuesTest {
     }
 
     @Test
+    void aDueTimeHasAnyFormOfATimeAndItsHeaderAnyCase() {
+        JobQueue queue = queueOf("forms", QueueSettings.DEFAULTS);
+        List<String> forms =
+                List.of("-01-31T09:30+01:00", "-01-31 09:30:00+00:00", "-01-31T09:30:00+0100", "-01-31t09:30:00.5z ");
+        for (String name : List.of("walnut-due", "Walnut-Due", " walnut-due\u00a0")) {
+            for (String form : forms) {
+                for (String year : List.of("2099", "2020")) {
+                    walnut.append(
+                            "forms",
+                            Record.of(year.getBytes(UTF_8))
+                                    .withHeaders(Header.of(name, (year + form).getBytes(UTF_8))));
+                }
+            }
+        }
+        assertThat(queue.take(100, Duration.ZERO))
+                .hasSize(12)
+                .allSatisfy(job -> assertThat(job.value()).asString().isEqualTo("2020"));
+        assertThat(queue.describe().scheduled()).isEqualTo(12);
+    }
+
+    @Test
+    void aQueueWhoseJobsAreNotDueIsUpToDate() throws Exception {
+        JobQueue queue = queueOf("idle", QueueSettings.DEFAULTS);
+        walnut.append("idle", Record.of(new byte[1]).withDueTime(Instant.now().plus(Duration.ofDays(1))));
+        assertThat(queue.take(1, Duration.ZERO)).isEmpty();
+        assertThat(ports.cli("group describe idle").get("state").asText()).isEqualTo("up-to-date");
+        assertThat(ports.console("group?name=idle").get("state").asText()).isEqualTo("up-to-date");
+    }
+
+    @Test
+    void aRepeatWithTheSameDelayIsARepeat() throws Exception {
+        walnut.createLog("delayed");
+        ports.cli("job", "append delayed --due 2h --idempotency-key once");
+        Thread.sleep(2);
+        ports.cli("job", "append delayed --due 120m --idempotency-key once");
+        assertThat(ports.run("job", "append delayed --due 3h --idempotency-key once")
+                        .err())
+                .contains("other records");
+        assertThat(walnut.describe("delayed").endOffset()).isOne();
+    }
+
+    @Test
     void aJobWaitsForItsDueTimeAndHoldsUpNoOther() throws Exception {
         JobQueue queue = queueOf("reminders", QueueSettings.DEFAULTS.withMaxAttempts(2));
         Record later = Record.of(new byte[1]).withDueTime(Instant.now().plus(Duration.ofDays(400)));
         walnut.append("reminders", Collections.nCopies(3_000, later).toArray(Record[]::new));
-        ports.cli("wrong", "append reminders --header walnut-due=tomorrow");
+        assertThat(ports.run("wrong", "append reminders --header walnut-due=tomorrow")
+                        .err())
+                .contains("tomorrow", "2026-01-31T09:30:00Z");
+        // The Kafka port stores any header.
+        Map<String, Object> settings = Map.of("bootstrap.servers", ports.members.addresses("kafka"));
+        try (var kafka = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            var wrong = new ProducerRecord<String, String>("reminders", "wrong");
+            wrong.headers().add("walnut-due", "tomorrow".getBytes(UTF_8));
+            kafka.send(wrong).get();
+        }
         ports.cli("now\nnext", "append reminders");
 
         assertThat(queue.take(1, Duration.ZERO))

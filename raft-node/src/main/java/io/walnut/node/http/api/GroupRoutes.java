@@ -15,6 +15,8 @@ import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.cluster.ForwardedCalls;
 import io.walnut.node.service.coordinator.ConsumerGroup;
+import io.walnut.node.service.coordinator.GroupState;
+import io.walnut.node.service.cursor.WorkerFailures;
 import io.walnut.node.service.log.LetterLogs;
 import io.walnut.node.status.ReportJson;
 import io.walnut.node.timeline.LagHistory;
@@ -129,8 +131,14 @@ final class GroupRoutes {
         }
         record Key(String group, String topic) {}
         Map<Key, List<LagReading>> folded = new LinkedHashMap<>();
+        Map<String, String> kafkaNames =
+                report.worst().stream().anyMatch(reading -> reading.cursor().startsWith(ConsumerGroup.KAFKA_PREFIX))
+                        ? service.groups().kafkaNames(call.context())
+                        : Map.of();
         for (LagReading reading : report.worst()) {
-            Key key = new Key(reading.cursor(), service.catalog().names().topicOrLog(reading.log()));
+            Key key = new Key(
+                    kafkaNames.getOrDefault(reading.cursor(), reading.cursor()),
+                    service.catalog().names().topicOrLog(reading.log()));
             boolean matches = Stream.of(key.group, key.topic)
                     .anyMatch(name -> name.toLowerCase(Locale.ROOT).contains(wanted));
             if (matches
@@ -166,7 +174,17 @@ final class GroupRoutes {
                     .map(LagReading::queue)
                     .filter(Objects::nonNull)
                     .toList();
-            putJobs(call, key.group, queues, row);
+            List<WorkerFailures.Failure> failures = readings.stream()
+                    .flatMap(at -> service.failures().of(call.context(), at.log(), at.cursor(), at.offset()).stream())
+                    .limit(1)
+                    .toList();
+            boolean failing = putTroubles(call, key.group, queues, failures, row);
+            GroupState state = GroupState.of(
+                    queues.stream().anyMatch(queue -> queue.settings().paused()),
+                    queues.isEmpty() && !active.getOrDefault(key.group, true),
+                    failing,
+                    readings.stream().mapToLong(LagReading::records).sum());
+            row.put("state", state.text());
         }
     }
 
@@ -222,12 +240,24 @@ final class GroupRoutes {
                         .put("member", position.member()));
         answer.set(
                 "lag_history",
-                ReportJson.MAPPER.valueToTree(
-                        lagHistory.of(name, topic -> context.may(ServiceOperation.DESCRIBE, topic))));
-        putJobs(call, name, group.queues(), answer);
+                ReportJson.MAPPER.valueToTree(lagHistory.of(
+                        service.groups().cursorName(name), topic -> context.may(ServiceOperation.DESCRIBE, topic))));
+        boolean failing =
+                putTroubles(call, name, group.queues(), service.failures().of(context, group), answer);
+        answer.put("state", group.state(failing).text());
     }
 
-    private void putJobs(Call call, String group, List<QueueInfo> queues, ObjectNode json) {
+    /** Returns whether the group has a failure, or letters to replay. */
+    private boolean putTroubles(
+            Call call, String group, List<QueueInfo> queues, List<WorkerFailures.Failure> failures, ObjectNode json) {
+        ArrayNode rows = json.putArray("failures");
+        failures.forEach(failure -> rows.addObject()
+                .put("log", failure.log())
+                .put("offset", failure.offset())
+                .put("records", failure.records())
+                .put("error", failure.error())
+                .put("first_ms", failure.firstMs())
+                .put("last_ms", failure.lastMs()));
         LetterLogs.Letters letters = service.letterLogs().of(call.context(), group, queues);
         letters.logs().forEach(json.put("letters_to_replay", letters.toReplay()).putArray("dead_letter_logs")::add);
         if (!queues.isEmpty()) {
@@ -241,6 +271,7 @@ final class GroupRoutes {
                     .put("redeliveries", sum(queues, queue -> queue.totals().redeliveries()))
                     .put("dead_letters", sum(queues, queue -> queue.totals().deadLetters()));
         }
+        return letters.toReplay() > 0 || !failures.isEmpty();
     }
 
     private static long sum(List<QueueInfo> queues, ToLongFunction<QueueInfo> field) {

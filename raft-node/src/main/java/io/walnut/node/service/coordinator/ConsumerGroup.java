@@ -41,6 +41,7 @@ public record ConsumerGroup(String name, Kind kind, List<Member> members, List<P
      * @param lagMs the age of the oldest unread record
      * @param member the id of the member that has the log, or empty
      * @param queue null unless the position is that of a queue, whose lag is the number of its unfinished jobs
+     * @param due the lag without the jobs that are not due yet
      */
     public record Position(
             String log,
@@ -50,12 +51,22 @@ public record ConsumerGroup(String name, Kind kind, List<Member> members, List<P
             long lag,
             long lagMs,
             String member,
-            @Nullable QueueInfo queue) {}
+            @Nullable QueueInfo queue,
+            long due) {}
 
     public List<QueueInfo> queues() {
         return positions.stream()
                 .flatMap(position -> Stream.ofNullable(position.queue()))
                 .toList();
+    }
+
+    /** @param failing whether a worker cannot get past a record, or there are dead letters to replay */
+    public GroupState state(boolean failing) {
+        return GroupState.of(
+                queues().stream().anyMatch(queue -> queue.settings().paused()),
+                (kind == Kind.WORKER || kind == Kind.KAFKA) && aliveMembers() == 0,
+                failing,
+                positions.stream().mapToLong(Position::due).sum());
     }
 
     public long aliveMembers() {

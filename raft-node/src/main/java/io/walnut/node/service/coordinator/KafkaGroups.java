@@ -19,6 +19,9 @@ public interface KafkaGroups {
     /** Returns the groups that the caller may see, and for each whether it has members. */
     Map<String, Boolean> list(CallContext call) throws ServiceException;
 
+    /** Returns the name of the cursors that mirror the offsets of a group. Works on any node. */
+    String cursorName(String group);
+
     Optional<State> describe(CallContext call, String group) throws ServiceException;
 
     /** Returns the members of the share group that uses the queues of this name, without a check of permissions. */

@@ -20,7 +20,7 @@ export async function refreshBadge(session) {
   if (whyNoLogs(session) || Date.now() - badgeTime < BADGE_EVERY_MS) return;
   badgeTime = Date.now();
   const {groups = []} = await get('groups', {limit: LISTED});
-  const troubled = groups.filter(group => isStuck(group) || isFailing(group) || (isStopped(group) && group.lag > 0));
+  const troubled = groups.filter(group => isStuck(group) || isFailing(group) || (isStopped(group) && group.lag + group.letters_to_replay > 0));
   const names = new Set(troubled.map(group => group.name));
   show($('consumer-badge'), names.size > 0 && `${names.size} in trouble`);
 }
@@ -56,8 +56,8 @@ function showCursors(cursors, note) {
 }
 
 const isStuck = cursor => cursor.stalled_ms > STUCK_MS;
-const isFailing = cursor => cursor.letters_to_replay > 0 && !isStuck(cursor);
-const isStopped = cursor => (cursor.active === false || Boolean(cursor.queue?.paused)) && !isStuck(cursor) && !isFailing(cursor);
+const isFailing = cursor => cursor.state === 'failing' && !isStuck(cursor);
+const isStopped = cursor => ['stopped', 'paused'].includes(cursor.state) && !isStuck(cursor);
 const isRunning = cursor => !isStuck(cursor) && !isFailing(cursor) && !isStopped(cursor);
 
 const row = cursor => h('tr', {'data-key': `${cursor.topic} ${cursor.name}`},
@@ -72,6 +72,7 @@ const row = cursor => h('tr', {'data-key': `${cursor.topic} ${cursor.name}`},
 const troubles = cursor => [
   isStuck(cursor) && 'stuck',
   cursor.active === false && 'no live member',
+  cursor.failures?.length > 0 && `fails at offset ${number(cursor.failures[0].offset)}`,
   cursor.letters_to_replay > 0 && count(cursor.letters_to_replay, 'dead letter'),
 ].filter(Boolean).join(', ');
 

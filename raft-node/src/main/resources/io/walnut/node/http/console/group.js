@@ -9,6 +9,7 @@ import {whyNoLogs} from './logs.js';
 /** The leader looks through all cursors for each answer. */
 const EVERY_MS = 3000;
 const LETTERS = 20;
+const FAILURES = 5;
 /** Of each dead-letter log, which other groups may share. */
 const SEARCHED = 100;
 const MOST_STEPS = 10;
@@ -59,11 +60,15 @@ async function newestLetters(group) {
   return {records: records.toSorted((a, b) => Date.parse(a.timestamp) - Date.parse(b.timestamp)).slice(-LETTERS).toReversed(), problems};
 }
 
+const place = ({log, offset, records}) =>
+  `The worker fails in ${log} at ${records > 1 ? `one of the ${records} records from offset` : 'offset'} ${offset}`;
+
 function problems(group) {
   const hasMembers = group.kind === 'worker' || group.kind === 'kafka';
   const oldest = Math.max(0, ...group.positions.map(position => position.lag_ms));
   return [
     hasMembers && group.alive_members === 0 && `No member is running${group.lag > 0 ? `, and the oldest record has waited for ${span(oldest)}` : ''}. Start the consumer.`,
+    ...(group.failures ?? []).slice(0, FAILURES).map(failure => visible(`${place(failure)}: ${failure.error || 'you may not read the error'}`)),
     group.queue?.paused && 'The queue is paused.',
     group.letters_to_replay > 0 && `${count(group.letters_to_replay, 'dead letter has', 'dead letters have')} not been replayed.`,
     group.queue?.retrying > 0 && `${count(group.queue.retrying, 'job has', 'jobs have')} failed, and will be tried again.`,

@@ -77,6 +77,11 @@ final class ManagedGroups implements KafkaGroups {
     }
 
     @Override
+    public String cursorName(String group) {
+        return CursorCopy.cursorName(group);
+    }
+
+    @Override
     public Optional<State> describe(CallContext call, String group) throws ServiceException {
         if (catalog.find(Groups.LOG_NAME).isEmpty()
                 || !call.may(ServiceOperation.DESCRIBE, GroupAccess.resource(group))) {
