@@ -43,7 +43,8 @@ final class WorkerRoster {
 
     /** Shows that this worker is alive, and returns its share of the logs. */
     int renewAndShare(Collection<String> logs) {
-        String reads = "reads-" + UUID.nameUUIDFromBytes(String.join(" ", new TreeSet<>(logs)).getBytes(UTF_8));
+        String reads = "reads-"
+                + UUID.nameUUIDFromBytes(String.join(" ", new TreeSet<>(logs)).getBytes(UTF_8));
         if (presence != null && !presence.owner().equals(reads)) {
             leave();
         }

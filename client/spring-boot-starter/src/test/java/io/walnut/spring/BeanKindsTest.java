@@ -9,6 +9,7 @@ import io.walnut.chaos.sim.SimCluster;
 import io.walnut.chaos.sim.WalnutCluster;
 import io.walnut.client.Record;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -164,7 +165,7 @@ class BeanKindsTest {
     abstract static class GenericList<T> {
         @WalnutWorker(log = "${log}", group = "g")
         void take(List<Received<T>> records) {
-            records.forEach(record -> RECEIVED.add(unwrap(record.value())));
+            records.forEach(record -> RECEIVED.add(unwrap(Objects.requireNonNull(record.value()))));
         }
 
         abstract Object unwrap(T value);

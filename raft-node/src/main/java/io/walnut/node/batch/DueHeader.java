@@ -25,7 +25,7 @@ public final class DueHeader {
         return Ascii.equalsIgnoreCase(CharMatcher.whitespace().trimFrom(name), Record.DUE_HEADER);
     }
 
-    /** @throws IllegalArgumentException with a message for the user */
+    /** Returns the time in a value, or throws an {@link IllegalArgumentException} with a message for the user. */
     public static Instant parse(ByteBuffer value) {
         String text = UTF_8.decode(value.slice(value.position(), Math.min(value.remaining(), MAX_BYTES)))
                 .toString();

@@ -1,6 +1,5 @@
 package io.walnut.node.service.queue;
 
-
 import io.walnut.node.batch.DueHeader;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.call.ServiceException;
