@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import io.walnut.text.DueHeader;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
@@ -19,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 @SuppressWarnings({"AvoidCommonTypeNames", "JavaLangClash"})
 public final class Record {
     /** The header with the time before which no queue delivers a record, such as {@code 2026-01-31T09:30:00Z}. */
-    public static final String DUE_HEADER = "walnut-due";
+    public static final String DUE_HEADER = DueHeader.NAME;
 
     /** Headers that begin with this carry the context of a trace. An idempotency key recognises a repeat even if they differ. */
     public static final String TRACE_HEADER_PREFIX = "walnut-trace-";
@@ -90,14 +91,14 @@ public final class Record {
      */
     public Record withDueTime(Instant due) {
         return withHeaders(Stream.concat(
-                        headers.stream().filter(header -> !header.name().equals(DUE_HEADER)),
+                        headers.stream().filter(header -> !DueHeader.isNamed(header.name())),
                         Stream.of(Header.of(DUE_HEADER, due.toString().getBytes(StandardCharsets.US_ASCII))))
                 .toArray(Header[]::new));
     }
 
     boolean hasDueTime() {
         return !headers.isEmpty()
-                && headers.stream().anyMatch(header -> header.name().equals(DUE_HEADER));
+                && headers.stream().anyMatch(header -> DueHeader.isNamed(header.name()));
     }
 
     /** Returns the same record with the time at which its event happened, rounded down to milliseconds. */

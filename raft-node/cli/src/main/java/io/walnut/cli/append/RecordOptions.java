@@ -10,7 +10,7 @@ import io.walnut.client.AppendCondition;
 import io.walnut.client.Appender;
 import io.walnut.client.Header;
 import io.walnut.client.Record;
-import io.walnut.node.batch.DueHeader;
+import io.walnut.text.DueHeader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;

@@ -19,7 +19,7 @@ import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.batch.DueHeader;
+import io.walnut.text.DueHeader;
 import io.walnut.text.Printable;
 import java.io.IOException;
 import java.nio.ByteBuffer;

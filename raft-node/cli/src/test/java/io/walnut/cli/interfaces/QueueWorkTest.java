@@ -105,7 +105,7 @@ class QueueWorkTest {
     void untilEmptySaysThatItWaitsForADueTime() {
         ports.cli("later", "append " + log + " --due 6s");
         AllPorts.Run run = ports.run("", "queue work %s %s --until-empty -- cat".formatted(log, log));
-        assertThat(run.out()).contains("later");
+        assertThat(run.out()).as(run.err()).contains("later");
         assertThat(run.err()).containsOnlyOnce("a later due time: 1");
     }
 

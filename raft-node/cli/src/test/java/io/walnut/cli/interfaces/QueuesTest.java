@@ -501,11 +501,11 @@ class QueuesTest {
 
     @Test
     void aQueueWhoseJobsAreNotDueIsUpToDate() throws Exception {
-        JobQueue queue = queueOf("idle", QueueSettings.DEFAULTS);
-        walnut.append("idle", Record.of(new byte[1]).withDueTime(Instant.now().plus(Duration.ofDays(1))));
+        JobQueue queue = queueOf("undue", QueueSettings.DEFAULTS);
+        walnut.append("undue", Record.of(new byte[1]).withDueTime(Instant.now().plus(Duration.ofDays(1))));
         assertThat(queue.take(1, Duration.ZERO)).isEmpty();
-        assertThat(ports.cli("group describe idle").get("state").asText()).isEqualTo("up-to-date");
-        assertThat(ports.console("group?name=idle").get("state").asText()).isEqualTo("up-to-date");
+        assertThat(ports.cli("group describe undue").get("state").asText()).isEqualTo("up-to-date");
+        assertThat(ports.console("group?name=undue").get("state").asText()).isEqualTo("up-to-date");
     }
 
     @Test

@@ -1,6 +1,5 @@
 package io.walnut.node.service.append;
 
-import io.walnut.node.batch.DueHeader;
 import io.walnut.node.keys.IdempotencyLog;
 import io.walnut.node.keys.KeyPartitions;
 import io.walnut.node.keys.KeyVersion;
@@ -14,6 +13,7 @@ import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.task.Environment;
+import io.walnut.text.DueHeader;
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;

@@ -1,5 +1,6 @@
 package io.walnut.node.service.coordinator;
 
+import io.walnut.client.GroupState;
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.TopicState;
 import java.util.List;
@@ -60,7 +61,7 @@ public record ConsumerGroup(String name, Kind kind, List<Member> members, List<P
                 .toList();
     }
 
-    /** @param failing whether a worker cannot get past a record, or there are dead letters to replay */
+    /** Returns the state, given whether a worker cannot get past a record or there are dead letters to replay. */
     public GroupState state(boolean failing) {
         return GroupState.of(
                 queues().stream().anyMatch(queue -> queue.settings().paused()),

@@ -1,8 +1,8 @@
 package io.walnut.node.service.queue;
 
-import io.walnut.node.batch.DueHeader;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.text.DueHeader;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.command.Settlement;

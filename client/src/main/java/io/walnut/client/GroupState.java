@@ -1,4 +1,4 @@
-package io.walnut.node.service.coordinator;
+package io.walnut.client;
 
 import java.util.Locale;
 
@@ -12,7 +12,11 @@ public enum GroupState {
     BEHIND,
     UP_TO_DATE;
 
-    /** @param due the unread records, without the jobs that are not due yet */
+    /**
+     * Returns the state for what is known of a group.
+     *
+     * @param due the unread records, without the jobs that are not due yet
+     */
     public static GroupState of(boolean paused, boolean stopped, boolean failing, long due) {
         if (paused) {
             return PAUSED;
@@ -23,6 +27,7 @@ public enum GroupState {
         return failing ? FAILING : due > 0 ? BEHIND : UP_TO_DATE;
     }
 
+    /** Returns the word that {@link ConsumerGroups.Summary#state} has. */
     public String text() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
