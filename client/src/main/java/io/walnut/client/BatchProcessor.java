@@ -57,6 +57,7 @@ final class BatchProcessor {
     /** The latest call of the handler, until its records are behind the cursor or finished. */
     private volatile @Nullable Call call;
 
+    private volatile boolean calling;
     private long storeByNanos;
     private long cursor;
     private int limit;
@@ -83,6 +84,11 @@ final class BatchProcessor {
         return call;
     }
 
+    /** Returns whether the handler is running. Thread-safe. */
+    boolean isCalling() {
+        return calling;
+    }
+
     /** Moves the cursor past all of the records, unless the work is stopped first. */
     void process(List<StoredRecord> records) throws Exception {
         if (!options.oneByOne()) {
@@ -94,6 +100,7 @@ final class BatchProcessor {
                 processAlone(records.get(i));
             }
         } catch (Exception | Error e) {
+            boolean unused = Thread.interrupted(); // it was meant for the handler, and the thread is about to end
             try {
                 storeFinished();
             } catch (Exception alsoFailed) {
@@ -164,17 +171,26 @@ final class BatchProcessor {
                 storeByNanos = System.nanoTime() + STORE_AFTER_NANOS;
             }
             call = new Call(records.get(0).offset(), records.size(), System.nanoTime());
+            calling = true;
             List<LogAppend> results;
             try {
                 results = List.copyOf(Objects.requireNonNull(
                         options.handler().process(lease.log(), new ArrayList<>(records)),
                         "the handler returned null; expected a list, which may be empty"));
             } catch (Exception | StackOverflowError e) { // deeply nested input overflows the stack of a parser
-                if (options.deadLetters() == null || !DeadLetterPolicy.countsAsAttempt(e)) {
+                if (options.deadLetters() == null
+                        || Thread.currentThread().isInterrupted()
+                        || !DeadLetterPolicy.countsAsAttempt(e)) {
                     throw e;
                 }
+                storeFinished(); // first, because the leader takes a move of the cursor for the end of a failure
                 onFailure.accept(e);
                 return e instanceof Exception exception ? exception : new ExecutionException(e);
+            } finally {
+                calling = false;
+            }
+            if (options.oneByOne() && Thread.currentThread().isInterrupted()) {
+                throw new InterruptedException("the handler was interrupted, so its record may be unfinished");
             }
             if (options.oneByOne() && results.isEmpty()) {
                 finished.addAll(records);

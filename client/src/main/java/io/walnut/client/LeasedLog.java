@@ -47,7 +47,7 @@ final class LeasedLog {
         this.progress = progress;
         this.reports = reports;
         this.onFailure = onFailure;
-        this.processor = new BatchProcessor(walnut, lease, options, stopped, onFailure);
+        this.processor = new BatchProcessor(walnut, lease, options, stopped, this::failed);
         this.thread = ClientThreads.light("walnut-worker-" + lease.log(), this::run);
     }
 
@@ -62,21 +62,26 @@ final class LeasedLog {
                 follow();
             }
         } catch (Exception | Error e) {
-            if (isWorking()) {
-                BatchProcessor.Call call = processor.call();
-                reports.add(
-                        name(),
-                        call == null ? processor.cursor() : call.offset(),
-                        call == null ? 0 : call.records(),
-                        e.getClass().getSimpleName(),
-                        DeadLetter.describe(e));
-            }
-            onFailure.accept(e);
+            failed(e);
         } finally {
             stop();
+            boolean unused = Thread.interrupted(); // or the lease could not be released
             reportLost();
             release();
         }
+    }
+
+    private void failed(Throwable failure) {
+        if (isWorking()) {
+            BatchProcessor.Call call = processor.call();
+            reports.add(
+                    name(),
+                    call == null ? processor.cursor() : call.offset(),
+                    call == null ? 0 : call.records(),
+                    failure.getClass().getSimpleName(),
+                    DeadLetter.describe(failure));
+        }
+        onFailure.accept(failure);
     }
 
     private void follow() throws Exception {
@@ -164,7 +169,7 @@ final class LeasedLog {
     void reportIfSlowerThan(Duration time) {
         BatchProcessor.Call call = processor.call();
         Duration running = call == null ? Duration.ZERO : Duration.ofNanos(System.nanoTime() - call.beganNanos());
-        if (call != null && running.compareTo(time) > 0) {
+        if (call != null && processor.isCalling() && running.compareTo(time) > 0) {
             reports.add(
                     name(),
                     call.offset(),

@@ -119,6 +119,26 @@ class WorkerBatchesTest extends WithNode {
         assertThat(values(out)).containsExactly("copied");
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anInterruptedCallRepeatsOnlyItsOwnRecord(boolean throwing) {
+        input("a", "b", "c");
+        List<String> calls = new CopyOnWriteArrayList<>();
+        try (Worker _ = withDeadLetters(1).lease(Duration.ofSeconds(3)).startForEach((_, record) -> {
+            calls.add(text(record));
+            if (calls.size() == 2) {
+                Thread.currentThread().interrupt();
+                if (throwing) {
+                    throw new IllegalStateException("interrupted");
+                }
+            }
+            return List.of();
+        })) {
+            await("the last record", () -> walnut.cursor(in, in).orElse(0) == 3);
+        }
+        assertThat(calls).containsExactly("a", "b", "b", "c");
+    }
+
     @Test
     void aStopEndsTheCallsForSingleRecordsAndKeepsTheirProgress() throws Exception {
         input("a", "b", "c", "d");

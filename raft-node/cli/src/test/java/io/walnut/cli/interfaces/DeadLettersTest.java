@@ -48,6 +48,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Any record that a log has accepted can become a dead letter and be replayed, and the contents of a letter cannot redirect the replay. */
 @Tag("full")
@@ -203,32 +204,37 @@ class DeadLettersTest {
         assertThat(records(name + ".again").getFirst().value()).hasSize(1_000);
     }
 
-    @Test
-    void aStuckWorkerShowsItsRecordAndErrorUntilItGetsOn() throws Exception {
-        walnut.createLog("stuck");
-        walnut.append("stuck", record("good"), record("poison"));
+    @ParameterizedTest
+    @ValueSource(strings = {"stuck", "patient"})
+    void aStuckWorkerShowsItsRecordAndErrorUntilItGetsOn(String name) throws Exception {
+        walnut.createLog(name);
+        walnut.append(name, record("good"), record("poison"));
         var fixed = new AtomicBoolean();
-        try (Worker _ = walnut.worker("stuck", "stuck")
-                .lease(Duration.ofSeconds(2))
-                .startForEach((_, record) -> {
-                    if (record.offset() == 1 && !fixed.get()) {
-                        throw new IllegalStateException("no such currency");
-                    }
-                    return List.of();
-                })) {
+        Worker.Builder builder = walnut.worker(name, name);
+        if (name.equals("patient")) {
+            builder.deadLetters(name + ".dead", 1_000);
+        }
+        try (Worker _ = builder.lease(Duration.ofSeconds(2)).startForEach((_, record) -> {
+            if (record.offset() == 1 && !fixed.get()) {
+                throw new IllegalStateException("no such currency");
+            }
+            return List.of();
+        })) {
             Await.await(
                     "the report",
-                    () -> walnut.cursor("stuck", "stuck").isPresent()
-                            && !walnut.groups().describe("stuck").failures().isEmpty());
-            for (JsonNode group : List.of(ports.cli("group describe stuck"), ports.console("group?name=stuck"))) {
+                    () -> walnut.cursor(name, name).isPresent()
+                            && !walnut.groups().describe(name).failures().isEmpty());
+            for (JsonNode group : List.of(ports.cli("group describe " + name), ports.console("group?name=" + name))) {
                 assertThat(group.at("/failures/0/offset").asLong()).isOne();
                 assertThat(group.at("/failures/0/error").asText()).contains("no such currency");
                 assertThat(group.get("state").asText()).isEqualTo("failing");
             }
             fixed.set(true);
-            Await.await("the record", () -> walnut.cursor("stuck", "stuck").orElseThrow() == 2);
-            assertThat(walnut.groups().describe("stuck").failures()).isEmpty();
+            Await.await("the record", () -> walnut.cursor(name, name).orElseThrow() == 2);
+            assertThat(walnut.groups().describe(name).failures()).isEmpty();
         }
+        walnut.commitCursor(name, name, 1);
+        assertThat(walnut.groups().describe(name).failures()).isEmpty();
     }
 
     @Test

@@ -104,8 +104,8 @@ class QueueWorkTest {
     @Test
     void untilEmptySaysThatItWaitsForADueTime() {
         ports.cli("later", "append " + log + " --due 6s");
-        AllPorts.Run run = ports.run("", "queue work %s %s --until-empty -- cat".formatted(log, log));
-        assertThat(run.out()).as(run.err()).contains("later");
+        AllPorts.Run run = work("", Path.of("/bin/cat"));
+        assertThat(results()).containsExactly("later");
         assertThat(run.err()).containsOnlyOnce("a later due time: 1");
     }
 

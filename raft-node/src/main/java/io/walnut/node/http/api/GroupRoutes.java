@@ -175,7 +175,7 @@ final class GroupRoutes {
                     .filter(Objects::nonNull)
                     .toList();
             List<WorkerFailures.Failure> failures = readings.stream()
-                    .flatMap(at -> service.failures().of(call.context(), at.log(), at.cursor(), at.offset()).stream())
+                    .flatMap(at -> service.failures().of(call.context(), at.log(), at.cursor()).stream())
                     .limit(1)
                     .toList();
             boolean failing = putTroubles(call, key.group, queues, failures, row);

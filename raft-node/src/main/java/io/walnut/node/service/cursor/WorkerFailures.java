@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps the last failure that a worker has reported for each log, in the leader's memory. A worker that keeps failing reports again, so a
@@ -46,10 +47,13 @@ public final class WorkerFailures {
     private record Key(long logId, String cursor) {}
 
     /** @param type the class of the error, which quotes no record */
-    private record Report(long cursorOffset, String type, Failure failure) {
+    private record Report(long cursorOffset, long movedMs, String type, Failure failure) {
         /** A failure is over once the cursor has moved, and holds up nothing at the end of the log. */
-        boolean holdsAt(LogInfo log, long offset) {
-            return offset == cursorOffset && failure.offset < log.endOffset();
+        boolean holdsAt(LogInfo log, @Nullable CursorState cursor) {
+            return cursor != null
+                    && cursor.offset() == cursorOffset
+                    && cursor.movedMs() == movedMs
+                    && failure.offset < log.endOffset();
         }
     }
 
@@ -72,9 +76,10 @@ public final class WorkerFailures {
             long nowMs = leader.nowMs();
             String text = Ascii.truncate(error, MAX_ERROR_LENGTH, "...");
             reports.asMap().compute(new Key(found.id(), cursor), (_, before) -> {
-                long firstMs = before != null && before.cursorOffset == state.offset() ? before.failure.firstMs : nowMs;
+                long firstMs = before != null && before.holdsAt(found, state) ? before.failure.firstMs : nowMs;
                 return new Report(
                         state.offset(),
+                        state.movedMs(),
                         Ascii.truncate(type, MAX_TYPE_LENGTH, "..."),
                         new Failure(log, offset, records, text, firstMs, nowMs));
             });
@@ -90,7 +95,7 @@ public final class WorkerFailures {
                         .filter(log -> series.size() < limit && visibleLog.test(log.name()))
                         .ifPresent(log -> {
                             CursorState cursor = replica.cursors(log.name()).get(key.cursor);
-                            if (cursor != null && report.holdsAt(log, cursor.offset())) {
+                            if (report.holdsAt(log, cursor)) {
                                 series.add(
                                         Sample.of((double) report.failure.offset, key.cursor, log.name(), report.type));
                             }
@@ -101,18 +106,20 @@ public final class WorkerFailures {
     /** Returns the failures in the first 100 logs that have one. */
     public List<Failure> of(CallContext call, ConsumerGroup group) {
         return group.positions().stream()
-                .flatMap(position -> of(call, position.log(), group.name(), position.offset()).stream())
+                .flatMap(position -> of(call, position.log(), group.name()).stream())
                 .limit(MAX_LISTED)
                 .toList();
     }
 
     /** Returns the failure at which a cursor stands, if the caller may describe its log. */
-    public Optional<Failure> of(CallContext call, String name, String cursor, long cursorOffset) {
+    public Optional<Failure> of(CallContext call, String name, String cursor) {
         LogInfo log = replica.find(name)
                 .filter(_ -> call.may(ServiceOperation.DESCRIBE, name))
                 .orElse(null);
         Report report = log == null ? null : reports.getIfPresent(new Key(log.id(), cursor));
-        if (log == null || report == null || !report.holdsAt(log, cursorOffset)) {
+        if (log == null
+                || report == null
+                || !report.holdsAt(log, replica.cursors(name).get(cursor))) {
             return Optional.empty();
         }
         Failure failure = report.failure;
