@@ -97,8 +97,7 @@ public final class Record {
     }
 
     boolean hasDueTime() {
-        return !headers.isEmpty()
-                && headers.stream().anyMatch(header -> DueHeader.isNamed(header.name()));
+        return !headers.isEmpty() && headers.stream().anyMatch(header -> DueHeader.isNamed(header.name()));
     }
 
     /** Returns the same record with the time at which its event happened, rounded down to milliseconds. */
