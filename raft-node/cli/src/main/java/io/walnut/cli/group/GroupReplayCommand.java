@@ -24,6 +24,7 @@ import io.walnut.text.Printable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -192,6 +193,7 @@ final class GroupReplayCommand extends ClientCommand {
         private final String name;
         private final @Nullable PartitionedLog target;
         private final boolean compactedTarget;
+        private final Map<String, Boolean> keepsHistory = new HashMap<>();
         private final List<Original> pending = new ArrayList<>();
         private long pendingBytes;
         private long position;
@@ -238,12 +240,28 @@ final class GroupReplayCommand extends ClientCommand {
                 return;
             }
             Original original = original(letter, stored);
+            requireNoRepeatInHistory(original);
             requireValidDueTime(original.record);
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }
             pending.add(original);
             pendingBytes += original.sizeBytes();
+        }
+
+        /** The partitions of a topic have one history, so {@code --to} must not name any of them either. */
+        private void requireNoRepeatInHistory(Original original) throws BadLetterException {
+            String destination =
+                    target == null ? original.target : target.logs().getFirst();
+            if (original.record.key().isPresent()
+                    && withoutPartition(destination).equals(withoutPartition(original.target))
+                    && keepsHistory.computeIfAbsent(
+                            destination, log -> walnut.details(log).settings().indexKeys())) {
+                throw new BadLetterException(
+                        "log '" + original.target
+                                + "' keeps the history of its keys, which would then have the record twice",
+                        "replay into another log with --to, or pass over such letters with --skip");
+            }
         }
 
         private Original original(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException {
@@ -256,11 +274,6 @@ final class GroupReplayCommand extends ClientCommand {
                 return inLetter;
             }
             LogDetails origin = origins.log(letter);
-            if (target == null && stored.key().isPresent() && origin.settings().indexKeys()) {
-                throw new BadInputException(
-                        "log '" + letter.log() + "' keeps the history of its keys, which would then have the"
-                                + " record twice; replay into another log with --to");
-            }
             if (target == null && !force) {
                 requireHarmless(origin);
             }
@@ -377,6 +390,10 @@ final class GroupReplayCommand extends ClientCommand {
         } catch (IllegalArgumentException e) {
             throw new BadLetterException(String.valueOf(e.getMessage()));
         }
+    }
+
+    private static String withoutPartition(String log) {
+        return log.replaceFirst("/[0-9]+$", "");
     }
 
     private static String shortened(String text) {

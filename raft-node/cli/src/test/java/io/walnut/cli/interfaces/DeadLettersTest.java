@@ -243,6 +243,8 @@ class DeadLettersTest {
         walnut.append("events", Record.of(new byte[1], new byte[1]));
         failAll(Consumer.WORKER, "events");
         assertThat(ports.run("", "group replay g events.dead --force").err()).contains("the history of its keys");
+        assertThat(ports.run("", "group replay g events.dead --to events").err())
+                .contains("the history of its keys");
         assertThat(walnut.describe("events").endOffset()).isOne();
     }
 
