@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -240,8 +239,8 @@ public final class Worker implements AutoCloseable {
     private final Map<String, LeasedLog> leased = new ConcurrentHashMap<>();
     private final CountDownLatch closing = new CountDownLatch(1);
 
-    /** The logs that this worker may not lease, by the time of its last attempt. Used only by its thread. */
-    private final Set<String> forbidden = new LinkedHashSet<>();
+    /** The logs for which this worker has lacked a permission, and the time of its last attempt. */
+    private final Map<String, Long> forbidden = new ConcurrentHashMap<>();
 
     /** A permit ends the pause between two rounds. */
     private final Semaphore wakeUps = new Semaphore(0);
@@ -327,13 +326,25 @@ public final class Worker implements AutoCloseable {
         working().forEach(log -> log.reportIfSlowerThan(SLOW_CALL));
         Collection<String> all = logs.get();
         knownLogs = all.size();
-        forbidden.retainAll(Set.copyOf(all));
-        forbidden.stream().findFirst().ifPresent(this::take); // one in each round, in turn
+        forbidden.keySet().retainAll(Set.copyOf(all));
+        if (working().stream().anyMatch(log -> forbidden.containsKey(log.name()))) {
+            forbidden.clear(); // the permissions have changed
+        }
+        forbidden.entrySet().stream()
+                .min(Map.Entry.comparingByValue())
+                .map(Map.Entry::getKey)
+                .ifPresent(log -> {
+                    forbidden.put(log, System.nanoTime());
+                    boolean unused = leased.containsKey(log) || take(log); // one in each round, in turn
+                });
         // The share of a worker must consist of logs that it can get, or the others would leave some unread.
-        List<String> others =
-                all.stream().filter(log -> !forbidden.contains(log)).collect(Collectors.toCollection(ArrayList::new));
+        List<String> others = all.stream()
+                .filter(log -> !forbidden.containsKey(log))
+                .collect(Collectors.toCollection(ArrayList::new));
         int share = roster.renewAndShare(others);
-        List<LeasedLog> working = working();
+        List<LeasedLog> working = working().stream()
+                .filter(log -> !forbidden.containsKey(log.name()))
+                .toList();
         working.stream().skip(share).forEach(LeasedLog::stop);
 
         int missing = share - working.size();
@@ -349,22 +360,25 @@ public final class Worker implements AutoCloseable {
     }
 
     private boolean take(String log) {
-        forbidden.remove(log);
         try {
             CursorLease taken = walnut.leaseCursor(log, group, name(), lease);
-            LeasedLog work = new LeasedLog(walnut, taken, options, progress, reports, failure -> report(log, failure));
+            LeasedLog work = new LeasedLog(walnut, taken, options, progress, reports, failure -> failed(log, failure));
             work.start(); // first, because the lease must not be extended if no thread can be started
             leased.put(log, work);
             return true;
         } catch (WalnutException.CursorLeased e) {
             return false;
         } catch (WalnutException e) {
-            if (e instanceof WalnutException.PermissionDenied) {
-                forbidden.add(log);
-            }
-            report(log, e);
+            failed(log, e);
             return false;
         }
+    }
+
+    private void failed(String log, Throwable failure) {
+        if (failure instanceof WalnutException.PermissionDenied) {
+            forbidden.put(log, System.nanoTime());
+        }
+        report(log, failure);
     }
 
     private boolean isClientClosed() {

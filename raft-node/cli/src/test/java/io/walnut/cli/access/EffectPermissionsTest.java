@@ -30,11 +30,13 @@ import io.walnut.protocol.v1.ChangeAclsRequest;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.protocol.v1.RouteRecordsRequest;
 import io.walnut.protocol.v1.TopicServiceGrpc;
+import io.walnut.testing.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -102,6 +104,8 @@ class EffectPermissionsTest {
             - {who: "client:user", logs: "account/7", verbs: [read, delete]}
             - {who: "client:user", logs: ["split/0", mine], verbs: [read, consume, append]}
             - {who: "client:user", logs: [half/0, half/1, most/0, most/1, workers/half, workers/most], verbs: [read, consume, create]}
+            - {who: "client:user", logs: [seen, workers/unseen], verbs: [read, consume, create]}
+            - {who: "client:user", logs: unseen, verbs: [consume]}
             - {who: "client:user", logs: most/2, verbs: [read]}
             - {who: "client:user", logs: "free-*", verbs: [read, append, consume, create, alter, trim, delete]}
             """);
@@ -391,6 +395,24 @@ class EffectPermissionsTest {
             topic.grow(3);
             var _ = topic.append(Record.delete(key));
             assertThat(deletes.poll(30, TimeUnit.SECONDS)).isTrue();
+        }
+    }
+
+    @Test
+    void aWorkerLeavesALogThatItMayNotReadToTheOthers() throws Exception {
+        List<String> logs = List.of("seen", "unseen");
+        logs.forEach(admin.java::createLog);
+        Duration lease = Duration.ofSeconds(3);
+        try (Worker limited = user.java.worker("unseen", logs).lease(lease).start((_, _) -> List.of())) {
+            Await.await("its log", () -> limited.logs().equals(Set.of("seen")));
+            try (Worker _ = admin.java.worker("unseen", logs).lease(lease).start((_, _) -> List.of())) {
+                logs.forEach(log -> admin.java.append(log, Effects.RECORD));
+                Await.await(
+                        "both logs",
+                        () -> logs.stream()
+                                .allMatch(
+                                        log -> admin.java.cursor(log, "unseen").orElse(0) == 1));
+            }
         }
     }
 
