@@ -14,7 +14,10 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.springframework.aop.PointcutAdvisor;
+import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.aop.interceptor.AsyncExecutionInterceptor;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.core.ResolvableType;
 import org.springframework.core.annotation.AnnotatedElementUtils;
@@ -33,6 +36,7 @@ final class HandlerMethod {
     final boolean isAsync;
 
     private final Object bean;
+    private final Class<?> owner;
     private final Method method;
     private final Values values;
     private final boolean takesReceived;
@@ -40,7 +44,7 @@ final class HandlerMethod {
 
     /** @throws IllegalStateException if the method cannot be a handler */
     HandlerMethod(Object bean, Method declared, boolean ofQueue, Values values) {
-        Class<?> owner = ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(bean));
+        this.owner = ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(bean));
         this.name = owner.getSimpleName() + "." + declared.getName();
         this.bean = bean;
         // Invoke the method through the bean's proxy, so that Spring's transactions apply.
@@ -88,6 +92,15 @@ final class HandlerMethod {
         }
     }
 
+    /** Returns whether the bean's proxy runs the method in another thread, which an application can tie to any annotation. */
+    boolean hasAsyncAdvice() {
+        return bean instanceof Advised proxy
+                && Stream.of(proxy.getAdvisors())
+                        .anyMatch(advisor -> advisor.getAdvice() instanceof AsyncExecutionInterceptor
+                                && advisor instanceof PointcutAdvisor async
+                                && async.getPointcut().getMethodMatcher().matches(method, owner));
+    }
+
     private static boolean overrides(Class<?> proxy, Method declared) {
         return Stream.of(proxy.getDeclaredMethods())
                 .anyMatch(method -> method.getName().equals(declared.getName())
@@ -96,7 +109,10 @@ final class HandlerMethod {
 
     /** Replaces the variables of a generic base class, which a codec would otherwise read as maps. */
     private Type resolved(ResolvableType type) {
-        if (type.getType() instanceof TypeVariable<?> variable && type.resolve() == null) {
+        if (type.getType() instanceof TypeVariable<?> variable
+                && type.resolve() == null
+                && variable.getGenericDeclaration() instanceof Class<?> generic
+                && generic.isAssignableFrom(owner)) {
             throw new IllegalStateException(name + " takes a value with the unknown type " + variable
                     + "; expected a bean whose class names that type, as in 'class Orders extends Handler<Order>'");
         }

@@ -9,7 +9,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -108,9 +107,7 @@ final class Handlers implements SmartLifecycle {
         handlers.forEach((annotated, other) -> {
             // Two beans of one class are like two instances of the application.
             boolean isTwin = annotated.method.equals(method) && other.name().equals(added.name());
-            if (!isTwin
-                    && other.group().equals(added.group())
-                    && (includes(other.log(), added.log()) || includes(added.log(), other.log()))) {
+            if (!isTwin && other.group().equals(added.group()) && other.log().equals(added.log())) {
                 throw new IllegalStateException(
                         other.name() + " and " + added.name() + " both read '" + added.log() + "' as '" + added.group()
                                 + "', so each record would reach only one of them; give each a group or queue of its own");
@@ -119,15 +116,11 @@ final class Handlers implements SmartLifecycle {
         handlers.put(new Annotated(bean, method), added);
     }
 
-    private static boolean includes(String name, String log) {
-        return log.matches(Pattern.quote(name) + "(/[0-9]+)?");
-    }
-
     private Handler handler(Object bean, Method declared) {
         WalnutWorker worker = AnnotatedElementUtils.findMergedAnnotation(declared, WalnutWorker.class);
         WalnutQueue queue = AnnotatedElementUtils.findMergedAnnotation(declared, WalnutQueue.class);
         var method = new HandlerMethod(bean, declared, queue != null, values);
-        if (beans.runsAsync() && method.isAsync) {
+        if ((beans.runsAsync() && method.isAsync) || method.hasAsyncAdvice()) {
             throw new IllegalStateException(
                     method.name + " is @Async, so its records would count as done before it has run;"
                             + " remove that annotation. A queue runs several calls at once with the attribute concurrency");

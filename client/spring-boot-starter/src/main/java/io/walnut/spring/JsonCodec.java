@@ -5,6 +5,7 @@ import java.time.DayOfWeek;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
+import java.util.Date;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -24,7 +25,14 @@ record JsonCodec(JsonMapper mapper) implements WalnutCodec {
     }
 
     /** Has what the common settings of a mapper write in another way. */
-    record Sample(String someName, DayOfWeek day, Instant time, LocalDate date, Duration duration, long count) {}
+    record Sample(
+            String someName,
+            DayOfWeek day,
+            Instant time,
+            Date oldTime,
+            LocalDate date,
+            Duration duration,
+            long count) {}
 
     /** Without a choice, takes the application's mapper, and warns if its settings change how values are stored. */
     static JsonCodec of(@Nullable Choice choice, Supplier<JsonMapper> application) {
@@ -46,7 +54,13 @@ record JsonCodec(JsonMapper mapper) implements WalnutCodec {
         try {
             return JsonMapper.shared()
                     .readTree(mapper.writeValueAsBytes(new Sample(
-                            "a", DayOfWeek.MONDAY, Instant.EPOCH, LocalDate.EPOCH, Duration.ofSeconds(1), 1)));
+                            "a",
+                            DayOfWeek.MONDAY,
+                            Instant.EPOCH,
+                            Date.from(Instant.EPOCH),
+                            LocalDate.EPOCH,
+                            Duration.ofSeconds(1),
+                            1)));
         } catch (RuntimeException e) {
             return e.toString();
         }

@@ -8,6 +8,8 @@ import static org.junit.jupiter.params.provider.Arguments.arguments;
 import io.walnut.chaos.sim.SimCluster;
 import io.walnut.chaos.sim.WalnutCluster;
 import io.walnut.client.Record;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
@@ -64,6 +66,8 @@ class BeanKindsTest {
                         LazyInterface.class,
                         Factory.class,
                         InertAsync.class,
+                        BesideAsync.class,
+                        RawReceived.class,
                         FinalWithoutProxy.class)
                 .map(Arguments::of);
     }
@@ -72,6 +76,7 @@ class BeanKindsTest {
         return Stream.of(
                 arguments(AsyncMethod.class, "AsyncMethod.take is @Async"),
                 arguments(AsyncClass.class, "AsyncClass.take is @Async"),
+                arguments(AsyncByAnotherName.class, "AsyncByAnotherName.take is @Async"),
                 arguments(FinalWithProxy.class, "FinalWithoutProxy.take is final"),
                 arguments(Prototype.class, "the scope 'prototype'"),
                 arguments(OfRequest.class, "the scope 'request'"),
@@ -262,6 +267,30 @@ class BeanKindsTest {
         public void take(String text) {}
     }
 
+    @Retention(RetentionPolicy.RUNTIME)
+    @interface Background {}
+
+    @EnableAsync(annotation = Background.class)
+    static class AsyncByAnotherName {
+        @Background
+        @WalnutWorker(log = "${log}", group = "g")
+        public void take(String text) {}
+    }
+
+    @EnableAsync(proxyTargetClass = true)
+    static class BesideAsync extends Plain {
+        @Async
+        public void other() {}
+    }
+
+    static class RawReceived {
+        @SuppressWarnings("rawtypes")
+        @WalnutWorker(log = "${log}", group = "g")
+        void take(Received record) {
+            RECEIVED.add(new Order(String.valueOf(record.value()).replace("{data={id=a}}", "a")));
+        }
+    }
+
     static class FinalWithoutProxy {
         @WalnutQueue(log = "${log}", queue = "q")
         public final void take(Envelope<Order> envelope) {
@@ -278,7 +307,7 @@ class BeanKindsTest {
 
     @Import(Plain.class)
     static class Rivals {
-        @WalnutWorker(log = "${log}/0", group = "g")
+        @WalnutWorker(log = "${log}", group = "g")
         void take(String text) {}
     }
 }
