@@ -9,6 +9,9 @@ import io.walnut.client.Record;
 import io.walnut.client.TopicRecord;
 import io.walnut.client.VersionedHistory;
 import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.protocol.v1.ErrorCode;
+import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -16,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -47,12 +51,41 @@ public final class WalnutTemplate {
     }
 
     /**
-     * Makes several appends from {@link #to}, all or none. Those to one log are joined in their order, under all of their conditions. Each of them
-     * gets the result of the joined append.
+     * Makes several appends from {@link #to}, all or none. If two of them go to the same log or partition, those with the same name are joined
+     * in their order, under all of their conditions. Each of them then gets the result of the joined append.
      *
      * @throws IllegalArgumentException if they have different conditions, unless these are all {@link TypedHistory#unchanged}
      */
     public List<Appended> appendAll(LogAppend... appends) {
+        if (!repeats(appends, WalnutTemplate::logAndKey)) {
+            try {
+                return walnut.appendAll(List.of(appends));
+            } catch (WalnutException.InvalidRequest e) {
+                // Only the cluster knows whether different keys share a partition.
+                if (e.code() != ErrorCode.ERROR_CODE_INVALID_ARGUMENT
+                        || e.mayHaveBeenApplied()
+                        || !repeats(appends, LogAppend::log)) {
+                    throw e;
+                }
+            }
+        }
+        return appendJoined(appends);
+    }
+
+    private static boolean repeats(LogAppend[] appends, Function<LogAppend, Object> property) {
+        return Stream.of(appends).map(property).distinct().count() < appends.length;
+    }
+
+    /** Records without a key go to the partitions in turn, so each counts as different. */
+    private static Object logAndKey(LogAppend append) {
+        return append.records().stream()
+                .findFirst()
+                .flatMap(Record::key)
+                .<Object>map(key -> List.of(append.log(), ByteBuffer.wrap(key)))
+                .orElseGet(Object::new);
+    }
+
+    private List<Appended> appendJoined(LogAppend[] appends) {
         Map<String, LogAppend> byLog = new LinkedHashMap<>();
         Stream.of(appends).forEach(append -> byLog.merge(append.log(), append, WalnutTemplate::join));
         List<String> logs = List.copyOf(byLog.keySet());

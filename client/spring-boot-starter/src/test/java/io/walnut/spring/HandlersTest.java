@@ -14,6 +14,7 @@ import io.micrometer.observation.transport.SenderContext;
 import io.walnut.chaos.sim.SimCluster;
 import io.walnut.chaos.sim.WalnutCluster;
 import io.walnut.client.AppendCondition;
+import io.walnut.client.Appended;
 import io.walnut.client.Header;
 import io.walnut.client.Job;
 import io.walnut.client.LogAppend;
@@ -208,6 +209,12 @@ class HandlersTest {
                     .isInstanceOf(WalnutException.KeyMismatch.class);
             assertThat(template.history("t-paid", "ann", String.class).values())
                     .containsExactly("placed", "{\"orderId\":\"o\",\"amountCents\":1}");
+
+            cluster.client().partitioned("t-topic").create(2, LogSettings.KEEP_ALL);
+            template.append("t-topic", "a", "earlier");
+            assertThat(template.appendAll(template.to("t-topic", "a", "x"), template.to("t-topic", "n", "y")))
+                    .map(Appended::firstOffset)
+                    .containsExactly(1L, 0L);
 
             template.delete("t-paid", "ann");
             assertThat(template.get("t-paid", "ann", String.class)).isEmpty();
