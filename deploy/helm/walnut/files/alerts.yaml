@@ -350,7 +350,7 @@ groups:
             has not moved for {{ $value | humanizeDuration }}.
           runbook_url: docs/operate/runbooks.md#walnutconsumerstuck
       - alert: WalnutWorkerFailing
-        expr: max by (namespace, job, log, cursor, error_type) (walnut_worker_failing_offset) >= 0
+        expr: max by (namespace, job, log, cursor, error_type) (walnut_worker_failing_offset) > -1
         for: 5m
         labels:
           severity: warning

@@ -27,6 +27,7 @@ tests:
       - {series: 'walnut_cursor_stalled_seconds{instance="b", log="l", cursor="good"}', values: 600x16}
       - {series: 'walnut_cursor_stalled_seconds{instance="b", job="bad-unnamed"}', values: 601x16}
       - {series: 'walnut_worker_failing_offset{instance="b", log="l", cursor="bad", error_type="E"}', values: 0x16}
+      - {series: 'walnut_worker_failing_offset{instance="b"}', values: -1x16}
       - {series: 'walnut_cursor_lag_seconds{instance="b", log="l", cursor="bad-slow"}', values: 3601x16}
       - {series: 'walnut_cursor_lag_seconds{instance="b", log="l", cursor="good"}', values: 3600x16}
     promql_expr_test:

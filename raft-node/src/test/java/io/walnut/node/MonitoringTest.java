@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.client.Worker;
 import io.walnut.node.metrics.Metric;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -86,7 +87,17 @@ class MonitoringTest {
 
     @Test
     void theLeaderExportsExactlyTheMetricsOfTheClass() throws Exception {
+        client.createLog("poison");
+        client.append("poison", RECORD);
+        try (Worker _ = client.worker("failing", "poison").start((_, _) -> {
+            throw new IllegalStateException();
+        })) {
+            await(
+                    "the report",
+                    () -> cluster.scrape(cluster.leader()).contains("error_type=\"IllegalStateException\""));
+        }
         List<String> lines = cluster.scrape(cluster.leader()).lines().toList();
+        client.delete("poison");
 
         assertThat(lines.stream().filter(line -> line.matches("# (TYPE|HELP) (?!jvm_|process_).*")))
                 .containsExactlyInAnyOrderElementsOf(Stream.of(Metric.values())

@@ -115,10 +115,10 @@ public enum Metric {
     WALNUT_WORKER_FAILING_OFFSET(
             CURSORS,
             GAUGE,
-            "Offset of the record that a worker has told this node that it cannot get past.",
+            "Offset of the record that a worker has told this node that it cannot get past. The series without names is always -1.",
             "cursor",
-            "log",
-            "error_type"),
+            "error_type",
+            "log"),
     WALNUT_CURSOR_MEASUREMENT_AGE_SECONDS(CURSORS, GAUGE, "Time since this node measured the lag of cursors."),
     WALNUT_QUEUE_LOCKED_JOBS(CURSORS, GAUGE, "Jobs that consumers are working on.", "cursor", "log"),
     WALNUT_QUEUE_DELAYED_JOBS(

@@ -97,9 +97,10 @@ public final class WorkerFailures {
                             CursorState cursor = replica.cursors(log.name()).get(key.cursor);
                             if (report.holdsAt(log, cursor)) {
                                 series.add(
-                                        Sample.of((double) report.failure.offset, key.cursor, log.name(), report.type));
+                                        Sample.of((double) report.failure.offset, key.cursor, report.type, log.name()));
                             }
                         }));
+        series.add(Sample.of(-1, "", "", "")); // shows that the metric exists
         return series;
     }
 
