@@ -27,7 +27,7 @@ final class BatchProcessor {
     /** After this many failed conditions on a key in a row, the lease ends, so that a listener loads its state again. */
     private static final int MAX_CONFLICTS = 8;
 
-    /** The cursor follows the records that a handler for single records has finished once they are this old. */
+    /** When a handler for single records returns, the cursor moves if the first finished record began this long ago. */
     private static final long STORE_AFTER_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /**
@@ -51,10 +51,10 @@ final class BatchProcessor {
     private final CountDownLatch stopped;
     private final Consumer<Throwable> onFailure;
 
-    /** The records behind the cursor that need no results stored. They share a commit, so that a quick handler stays quick. */
+    /** The finished records without results, which the cursor has yet to pass. They share a commit, so that a quick handler stays quick. */
     private final List<StoredRecord> finished = new ArrayList<>();
 
-    /** The latest call of the handler, until its records are behind the cursor or finished. */
+    /** The latest call of the handler, until its records are finished. */
     private volatile @Nullable Call call;
 
     private volatile boolean calling;

@@ -166,7 +166,7 @@ class WorkerBatchesTest extends WithNode {
         var began = new CountDownLatch(1);
         try (Worker _ = worker().lease(Duration.ofSeconds(2)).startForEach((_, _) -> {
             began.countDown();
-            Thread.sleep(Duration.ofMinutes(5));
+            new CountDownLatch(1).await();
             return List.of();
         })) {
             began.await();

@@ -509,10 +509,9 @@ class QueuesTest {
     }
 
     @Test
-    void aRepeatWithTheSameDelayIsARepeat() throws Exception {
+    void aRepeatWithTheSameDelayIsARepeat() {
         walnut.createLog("delayed");
         ports.cli("job", "append delayed --due 2h --idempotency-key once");
-        Thread.sleep(2);
         ports.cli("job", "append delayed --due 120m --idempotency-key once");
         assertThat(ports.run("job", "append delayed --due 3h --idempotency-key once")
                         .err())

@@ -43,11 +43,8 @@ public final class BatchCheck {
     private final int maxRecordBytes;
     private final LogPolicy policy;
 
-    /** Whether the limits are those of the configuration, which an operator can raise. */
+    /** Whether the limits are those of the configuration, which an operator can raise. Only then are due times checked, so not those of Kafka's clients. */
     private final boolean configured;
-
-    /** Whether to refuse a due time that no queue could read. Not for the batches of Kafka's clients, or for those that were stored before. */
-    private final boolean checksDueTimes;
 
     /** The last due time of the current record, unless that is a dead letter, whose own headers follow those of the failed record. */
     private @Nullable ByteString due;
@@ -73,7 +70,6 @@ public final class BatchCheck {
         this.maxRecordBytes = maxRecordBytes;
         this.policy = policy;
         this.configured = configured;
-        this.checksDueTimes = configured;
     }
 
     /** Returns the times of the records, for the index. */
@@ -271,8 +267,8 @@ public final class BatchCheck {
             if (number == HEADER_NAME) {
                 ByteString bytes = name(in, field);
                 size += bytes.size();
-                name = checksDueTimes ? bytes.toStringUtf8() : "";
-            } else if (number == HEADER_VALUE && (DueHeader.isNamed(name) || (checksDueTimes && name.isEmpty()))) {
+                name = configured ? bytes.toStringUtf8() : "";
+            } else if (number == HEADER_VALUE && (DueHeader.isNamed(name) || (configured && name.isEmpty()))) {
                 requireLengthDelimited(field);
                 value = in.readBytes();
                 size += value.size();
