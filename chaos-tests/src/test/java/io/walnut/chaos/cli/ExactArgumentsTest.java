@@ -46,7 +46,8 @@ class ExactArgumentsTest {
     private static final List<String> SYNTAX = List.of("-h", "--help", "-ojson", "--version=1", "log", "verify");
 
     /** The types of arguments that are parsed, apart from numbers and enums. Add a type that carries text to {@link #isText} instead. */
-    private static final Set<String> PARSED = Set.of("Boolean", "Duration", "Instant", "OffsetSelector", "LogSettings");
+    private static final Set<String> PARSED =
+            Set.of("Boolean", "Due", "Duration", "Instant", "OffsetSelector", "LogSettings");
 
     /** Only words of Walnut's own may be split at commas. */
     private static final Set<String> LISTS = Set.of(
