@@ -186,6 +186,13 @@ final class AdminCalls {
 
     /** @param epoch 0 to take the lease, and otherwise that of the lease to extend or end */
     CursorLease lease(String log, String cursor, String owner, Duration duration, long epoch) {
+        return lease(log, cursor, owner, duration, epoch, false).lease();
+    }
+
+    /** A lease, and the first records that its owner is to process again. */
+    record Leased(CursorLease lease, List<Long> redeliveries) {}
+
+    Leased lease(String log, String cursor, String owner, Duration duration, long epoch, boolean wholeTopic) {
         Deadline end = cluster.newDeadline();
         LeaseCursorRequest request = LeaseCursorRequest.newBuilder()
                 .setLog(log)
@@ -194,10 +201,12 @@ final class AdminCalls {
                 .setOwner(owner)
                 .setDurationMs(TimeUnit.MILLISECONDS.convert(duration))
                 .setEpoch(epoch)
+                .setWholeTopic(wholeTopic)
                 .build();
         LeaseCursorResponse answer = caller.call(LogServiceGrpc.getLeaseCursorMethod(), request, end);
-        return new CursorLease(
+        var lease = new CursorLease(
                 log, cursor, owner, answer.getEpoch(), Instant.ofEpochMilli(answer.getExpiresMs()), answer.getOffset());
+        return new Leased(lease, answer.getRedeliveriesList());
     }
 
     /** A named producer in its new epoch, and the number of records that it has appended to the log with this id. */

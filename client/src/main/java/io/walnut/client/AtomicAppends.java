@@ -81,16 +81,6 @@ final class AtomicAppends {
         return request.build();
     }
 
-    /**
-     * Encodes the call that appends a dead letter and moves the cursor past the failed record. The move is flagged so that the node counts
-     * the dead letter; older nodes ignore the flag.
-     */
-    static AppendAllRequest deadLetter(List<LogAppend> letter, CursorMove move) {
-        return request(letter).toBuilder()
-                .addMoves(move.protocol().toBuilder().setDeadLetter(true))
-                .build();
-    }
-
     List<Appended> append(AppendAllRequest request) {
         return append(
                 request,

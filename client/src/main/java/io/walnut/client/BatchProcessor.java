@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.ErrorCode;
 import java.util.ArrayList;
 import java.util.List;
@@ -8,6 +9,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -16,7 +18,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Passes the records of a {@link LeasedLog} to the handler, and stores the results. It halves batches and writes dead letters; any other
  * failure is thrown, and ends the lease. Each commit is a compare-and-set of the cursor, so at most one attempt for a record takes effect.
- * Used only by the thread that processes the log.
+ * Used only by the thread that processes the log, unless a method says otherwise.
  */
 final class BatchProcessor {
     private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
@@ -57,9 +59,15 @@ final class BatchProcessor {
     /** The latest call of the handler, until its records are finished. */
     private volatile @Nullable Call call;
 
+    /** The offset of the record below the cursor that is being processed again, or -1. */
+    private long redelivered = -1;
+
+    /** While the handler runs, the holder of this lock may use {@code finished} and {@code cursor}. */
+    private final ReentrantLock besideCall = new ReentrantLock();
+
     private volatile boolean calling;
     private long storeByNanos;
-    private long cursor;
+    private volatile long cursor;
     private int limit;
     private int commitsAtLimit;
 
@@ -119,6 +127,38 @@ final class BatchProcessor {
         }
     }
 
+    /** Moves the cursor past the finished records while the handler works on the next one, which may never end. Thread-safe. */
+    void storeFinishedBesideCall() {
+        besideCall.lock();
+        try {
+            long next = calling && !finished.isEmpty()
+                    ? finished.get(finished.size() - 1).offset() + 1
+                    : 0;
+            if (next > cursor) {
+                commit(List.of(), next); // the listener must wait for the end of the call
+            }
+        } finally {
+            besideCall.unlock();
+        }
+    }
+
+    private List<LogAppend> callHandler(List<StoredRecord> records) throws Exception {
+        call = new Call(records.get(0).offset(), records.size(), System.nanoTime());
+        calling = true;
+        try {
+            return List.copyOf(Objects.requireNonNull(
+                    options.handler().process(lease.log(), new ArrayList<>(records)),
+                    "the handler returned null; expected a list, which may be empty"));
+        } finally {
+            besideCall.lock();
+            try {
+                calling = false;
+            } finally {
+                besideCall.unlock();
+            }
+        }
+    }
+
     private List<StoredRecord> takeFinished(List<StoredRecord> latest) {
         finished.addAll(latest);
         List<StoredRecord> all = List.copyOf(finished);
@@ -142,6 +182,26 @@ final class BatchProcessor {
     /** Moves the cursor past records that no longer exist. */
     void skipTo(long offset) {
         commit(List.of(), offset);
+    }
+
+    /** Processes a record below the cursor again, and stores that it is finished, unless the work is stopped first. */
+    void redeliver(StoredRecord record) throws Exception {
+        redelivered = record.offset();
+        try {
+            processAlone(record);
+        } finally {
+            redelivered = -1;
+        }
+    }
+
+    /** Stores that a record cannot be delivered again, because it no longer exists. */
+    void skipRedelivery(long offset) {
+        redelivered = offset;
+        try {
+            commit(List.of(), offset + 1);
+        } finally {
+            redelivered = -1;
+        }
     }
 
     private void processAlone(StoredRecord record) throws Exception {
@@ -170,13 +230,9 @@ final class BatchProcessor {
             if (finished.isEmpty()) {
                 storeByNanos = System.nanoTime() + STORE_AFTER_NANOS;
             }
-            call = new Call(records.get(0).offset(), records.size(), System.nanoTime());
-            calling = true;
             List<LogAppend> results;
             try {
-                results = List.copyOf(Objects.requireNonNull(
-                        options.handler().process(lease.log(), new ArrayList<>(records)),
-                        "the handler returned null; expected a list, which may be empty"));
+                results = callHandler(records);
             } catch (Exception | StackOverflowError e) { // deeply nested input overflows the stack of a parser
                 if (options.deadLetters() == null
                         || Thread.currentThread().isInterrupted()
@@ -186,13 +242,11 @@ final class BatchProcessor {
                 storeFinished(); // first, because the leader takes a move of the cursor for the end of a failure
                 onFailure.accept(e);
                 return e instanceof Exception exception ? exception : new ExecutionException(e);
-            } finally {
-                calling = false;
             }
             if (options.oneByOne() && Thread.currentThread().isInterrupted()) {
                 throw new InterruptedException("the handler was interrupted, so its record may be unfinished");
             }
-            if (options.oneByOne() && results.isEmpty()) {
+            if (options.oneByOne() && results.isEmpty() && redelivered < 0) {
                 finished.addAll(records);
                 call = null;
                 if (System.nanoTime() - storeByNanos >= 0) {
@@ -296,7 +350,7 @@ final class BatchProcessor {
     private boolean copy(DeadLetter letter, StoredRecord record, PartitionedLog log) {
         String target = log.split(List.of(record.record())).get(0).log();
         long next = record.offset() + 1;
-        var move = move(next).protocol().toBuilder().setDeadLetter(true).build();
+        var move = move(next).setDeadLetter(true).build();
         try {
             if (!walnut.groups().copy(lease.log(), record.offset(), target, letter.headers(), move)) {
                 return false;
@@ -304,7 +358,7 @@ final class BatchProcessor {
         } catch (WalnutException.RecordTooLarge | WalnutException.OffsetTrimmed e) {
             return false;
         }
-        cursor = next;
+        passed(next);
         return true;
     }
 
@@ -317,16 +371,30 @@ final class BatchProcessor {
                             + "' is compacted by key, which would remove dead letters; turn that setting off, or choose another log");
         }
         long next = record.offset() + 1;
-        walnut.atomicAppends.append(AtomicAppends.deadLetter(appends, move(next)));
-        cursor = next;
+        walnut.atomicAppends.append(request(appends, move(next).setDeadLetter(true)));
+        passed(next);
     }
 
     private void commit(List<LogAppend> results, long next) {
-        walnut.appendAll(results, move(next));
-        cursor = next;
+        walnut.topics.appendAll(results, request(results, move(next)), walnut.atomicAppends::append);
+        passed(next);
     }
 
-    private CursorMove move(long next) {
-        return CursorMove.of(lease.log(), lease.cursor(), cursor, next).under(lease);
+    private static AppendAllRequest request(List<LogAppend> appends, io.walnut.protocol.v1.CursorMove.Builder move) {
+        return AtomicAppends.request(appends).toBuilder().addMoves(move).build();
+    }
+
+    /** Returns the move that finishes the records below {@code next}, or the one that is being processed again. */
+    private io.walnut.protocol.v1.CursorMove.Builder move(long next) {
+        var move =
+                CursorMove.of(lease.log(), lease.cursor(), cursor, Math.max(cursor, next))
+                        .under(lease)
+                        .protocol()
+                        .toBuilder();
+        return redelivered < 0 ? move : move.setRedeliveredOffset(redelivered);
+    }
+
+    private void passed(long next) {
+        cursor = Math.max(cursor, next);
     }
 }

@@ -11,11 +11,14 @@ import io.walnut.protocol.v1.GroupServiceGrpc;
 import io.walnut.protocol.v1.GroupTotals;
 import io.walnut.protocol.v1.ListGroupsRequest;
 import io.walnut.protocol.v1.ListGroupsResponse;
+import io.walnut.protocol.v1.RedeliverRequest;
+import io.walnut.protocol.v1.RedeliverResponse;
 import io.walnut.protocol.v1.SeekGroupRequest;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
@@ -133,6 +136,7 @@ public final class ConsumerGroups {
     public record Move(String log, OptionalLong from, long to, long lag) {}
 
     private static final int COPYING_STATE_VERSION = 5;
+    private static final int REDELIVERING_STATE_VERSION = 6;
 
     private final ClusterAccess cluster;
     private final RetryingCaller caller;
@@ -252,6 +256,32 @@ public final class ConsumerGroups {
      */
     public boolean replay(String log, long offset, String targetLog, CursorMove move) {
         return copy(log, offset, targetLog, List.of(), move.protocol());
+    }
+
+    /**
+     * Has records delivered again to a group of workers or to a queue, and to nobody else. No log changes. The records arrive after the
+     * later ones that the group has processed meanwhile. Workers must be of release 0.6.0 or later.
+     *
+     * @param offsets up to 1,000 in all, by log. Records that the group has yet to finish are left alone
+     * @param move made in the same step, usually past the dead letters of the records. It must have an expected offset
+     * @throws WalnutException.Refused if a record is gone, 100,000 are waiting in its log, workers read a compacted log, or the cluster's
+     *     state is older than version 6
+     */
+    public void redeliver(String group, Map<LogInfo, List<Long>> offsets, CursorMove move) {
+        if (!new StateVersionCheck(cluster)
+                .hasReached(REDELIVERING_STATE_VERSION)) { // an older node would seem to be down
+            throw ClientErrors.refused(
+                    "the cluster's state is older than version " + REDELIVERING_STATE_VERSION
+                            + ", which a redelivery needs. Upgrade all nodes to 0.6.0 or later, and run 'walnut upgrade finalize'");
+        }
+        var request = RedeliverRequest.newBuilder()
+                .setGroup(LogNames.checkCursor(group))
+                .setMove(move.protocol());
+        offsets.forEach((log, some) -> request.addRecordsBuilder()
+                .setLog(log.name())
+                .setLogId(log.id())
+                .addAllOffsets(some));
+        RedeliverResponse unused = caller.call(GroupServiceGrpc.getRedeliverMethod(), request.build());
     }
 
     boolean copy(

@@ -17,8 +17,12 @@ import org.jspecify.annotations.Nullable;
 final class LeasedLog {
     private static final int MAX_BATCH_BYTES = 1 << 20;
 
+    /** How often a log without new records looks whether it has some to deliver again. */
+    private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final Walnut walnut;
     private final CursorLease lease;
+    private final Duration duration;
     private final BatchProcessor.Options options;
     private final BatchProcessor processor;
     private final Consumer<Throwable> onFailure;
@@ -29,6 +33,9 @@ final class LeasedLog {
     private final Thread thread;
     private volatile @Nullable LogReader reader;
 
+    /** Only a hint, because the answer to an extension may be older than the last commit. */
+    private volatile boolean hasRedeliveries;
+
     /** The records below {@code limit} may be processed, unless the topic has a later boundary than {@code lastBoundary}. */
     private long limit = TopicBoundaries.FUTURE;
 
@@ -36,13 +43,16 @@ final class LeasedLog {
 
     LeasedLog(
             Walnut walnut,
-            CursorLease lease,
+            AdminCalls.Leased taken,
+            Duration duration,
             BatchProcessor.Options options,
             GroupProgress progress,
             FailureReports reports,
             Consumer<Throwable> onFailure) {
         this.walnut = walnut;
-        this.lease = lease;
+        this.lease = taken.lease();
+        this.duration = duration;
+        this.hasRedeliveries = !taken.redeliveries().isEmpty();
         this.options = options;
         this.progress = progress;
         this.reports = reports;
@@ -93,9 +103,10 @@ final class LeasedLog {
                         : rest)) {
             reader = tail;
             while (isWorking()) {
+                redeliver();
                 List<StoredRecord> records = new ArrayList<>();
                 try {
-                    tail.takeArrived(records, options.maxRecords(), MAX_BATCH_BYTES);
+                    tail.takeArrived(records, options.maxRecords(), MAX_BATCH_BYTES, IDLE_NANOS);
                 } catch (WalnutException.OffsetTrimmed e) {
                     skipGap(tail, records, e.startOffset(), e);
                     return;
@@ -109,10 +120,47 @@ final class LeasedLog {
                 process(tail, records);
                 skipTo(tail.nextOffset());
                 if (tail.isAtEnd()) {
-                    stopped.await(); // a sealed log stays leased, or the workers would keep taking it
+                    // A sealed log stays leased, or the workers would keep taking it.
+                    boolean unused = stopped.await(IDLE_NANOS, TimeUnit.NANOSECONDS);
                 }
             }
         }
+    }
+
+    private void redeliver() throws Exception {
+        while (hasRedeliveries && isWorking()) {
+            for (long offset : renew().redeliveries()) {
+                if (isWorking()) {
+                    redeliver(offset);
+                }
+            }
+        }
+    }
+
+    private void redeliver(long offset) throws Exception {
+        StoredRecord record;
+        try (LogReader one = walnut.read(name(), ReadOptions.from(offset).max(1))) {
+            record = one.next();
+        } catch (WalnutException.OffsetTrimmed | WalnutException.ChecksumMismatch e) {
+            if (e instanceof WalnutException.ChecksumMismatch damage && !damage.isLossAccepted()) {
+                throw e;
+            }
+            processor.skipRedelivery(offset);
+            onFailure.accept(e);
+            return;
+        }
+        if (record != null && record.offset() == offset) {
+            processor.redeliver(record);
+        } else {
+            processor.skipRedelivery(offset); // a compaction has removed it
+        }
+    }
+
+    private AdminCalls.Leased renew() {
+        AdminCalls.Leased renewed = walnut.admin.lease(
+                name(), lease.cursor(), lease.owner(), duration, lease.epoch(), progress.readsWholeTopicOf(name()));
+        hasRedeliveries = !renewed.redeliveries().isEmpty();
+        return renewed;
     }
 
     /** Processes the records, and waits for the rest of the group at each boundary. */
@@ -179,15 +227,27 @@ final class LeasedLog {
         }
     }
 
-    /** Extends the lease, and stops the work if that fails. */
-    CompletableFuture<?> extend(Duration duration) {
-        return walnut.extendAsync(lease, duration).exceptionally(failure -> {
+    /** Extends the lease, stores the progress of a running handler, and stops the work if either fails. */
+    CompletableFuture<?> extend() {
+        return orStop(() -> {
+            AdminCalls.Leased unused = renew();
+            processor.storeFinishedBesideCall();
+        });
+    }
+
+    /** Stores the progress of a running handler, which may outlast its program. */
+    CompletableFuture<?> storeProgress() {
+        return orStop(processor::storeFinishedBesideCall);
+    }
+
+    private CompletableFuture<?> orStop(Runnable action) {
+        return walnut.async.run(action).exceptionally(failure -> {
             boolean unexpected = isWorking();
             stop();
             if (unexpected) {
                 onFailure.accept(Objects.requireNonNullElse(failure.getCause(), failure));
             }
-            return lease;
+            return null;
         });
     }
 

@@ -118,11 +118,11 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
 
     /**
      * Waits for the next record, and adds it to {@code records} along with any that have already arrived, up to the limits. Adds nothing if
-     * the reader has reached its end, or has only passed offsets that have no record for it.
+     * the reader has reached its end, has only passed offsets that have no record for it, or has received nothing for {@code waitNanos}.
      */
-    void takeArrived(List<StoredRecord> records, int maxRecords, int maxBytes) {
+    void takeArrived(List<StoredRecord> records, int maxRecords, int maxBytes, long waitNanos) {
         long bytes = 0;
-        for (StoredRecord record = awaitProgress(); record != null; record = poll(Duration.ZERO)) {
+        for (StoredRecord record = awaitProgress(waitNanos); record != null; record = poll(Duration.ZERO)) {
             records.add(record);
             bytes += record.record().contentBytes();
             if (records.size() == maxRecords || bytes >= maxBytes) {
@@ -134,17 +134,16 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
         }
     }
 
-    private @Nullable StoredRecord awaitProgress() {
+    private @Nullable StoredRecord awaitProgress(long waitNanos) {
         for (long from = nextOffset; ; ) {
             StoredRecord record = take();
             if (record != null) {
                 return record;
             }
             nextOffset = fetcher.nextOffset();
-            if (nextOffset > from || isAtEnd()) {
+            if (nextOffset > from || isAtEnd() || !fetcher.fetch(waitNanos)) {
                 return null;
             }
-            boolean unused = fetcher.fetch(Long.MAX_VALUE);
         }
     }
 

@@ -300,7 +300,7 @@ public final class TopicReader implements AutoCloseable {
             List<StoredRecord> records = new ArrayList<>();
             RuntimeException failed = null;
             try {
-                reader.takeArrived(records, BATCH_RECORDS, BATCH_BYTES);
+                reader.takeArrived(records, BATCH_RECORDS, BATCH_BYTES, Long.MAX_VALUE);
             } catch (RuntimeException e) {
                 failed = e;
             }

@@ -64,8 +64,8 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     private static final long TICK_MS = 20;
 
     final ClusterAccess cluster;
-    private final AsyncCalls async;
-    private final AdminCalls admin;
+    final AsyncCalls async;
+    final AdminCalls admin;
     private final ScheduledExecutorService timer;
     final StateVersionCheck versions;
     final OpenPipelines pipelines;

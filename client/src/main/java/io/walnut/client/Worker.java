@@ -19,6 +19,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,6 +38,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>If a topic has grown, a partition waits until the group has processed the records from before the growth in its other partitions, so
  * that the records of a key stay in order.
+ *
+ * <p>A record that is {@linkplain ConsumerGroups#redeliver delivered again} reaches the handler on its own, between two other calls for its log.
  *
  * <p>Workers extend their leases and rebalance in rounds, three times per lease, and as soon as they get a record from after a growth.
  * A call of the handler gets fewer records than the maximum if they reach 1 MiB. If their results are too large for one append, the
@@ -293,6 +296,7 @@ public final class Worker implements AutoCloseable {
             } while (awaitNextRound(round));
             leased.values().forEach(LeasedLog::stop);
             Deadline end = Deadline.in(lease, ClientClock.SYSTEM);
+            awaitAll(leased.values().stream().map(LeasedLog::storeProgress));
             for (LeasedLog log : leased.values()) {
                 log.awaitEnd(end);
             }
@@ -321,8 +325,7 @@ public final class Worker implements AutoCloseable {
     /** Extends the leases, and gives up or takes logs until this worker has its share. */
     private void balance(Deadline round) {
         leased.values().removeIf(LeasedLog::hasEnded);
-        CompletableFuture.allOf(working().stream().map(log -> log.extend(lease)).toArray(CompletableFuture<?>[]::new))
-                .join();
+        awaitAll(working().stream().map(LeasedLog::extend));
         working().forEach(log -> log.reportIfSlowerThan(SLOW_CALL));
         Collection<String> all = logs.get();
         knownLogs = all.size();
@@ -359,10 +362,15 @@ public final class Worker implements AutoCloseable {
         }
     }
 
+    private static void awaitAll(Stream<CompletableFuture<?>> calls) {
+        CompletableFuture.allOf(calls.toArray(CompletableFuture<?>[]::new)).join();
+    }
+
     private boolean take(String log) {
         try {
-            CursorLease taken = walnut.leaseCursor(log, group, name(), lease);
-            LeasedLog work = new LeasedLog(walnut, taken, options, progress, reports, failure -> failed(log, failure));
+            AdminCalls.Leased taken = walnut.admin.lease(log, group, name(), lease, 0, progress.readsWholeTopicOf(log));
+            LeasedLog work =
+                    new LeasedLog(walnut, taken, lease, options, progress, reports, failure -> failed(log, failure));
             work.start(); // first, because the lease must not be extended if no thread can be started
             leased.put(log, work);
             return true;

@@ -41,6 +41,7 @@ import io.walnut.simulation.workload.Mishaps;
 import io.walnut.simulation.workload.Races;
 import io.walnut.simulation.workload.Reading;
 import io.walnut.simulation.workload.Recipes;
+import io.walnut.simulation.workload.Redelivering;
 import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SmallHeap;
 import io.walnut.simulation.workload.TopicUse;
@@ -174,6 +175,7 @@ public final class ProductWorld implements World {
                 new Writing(scene, "Writer 2"),
                 new KafkaClients(scene),
                 new Recipes(scene),
+                new Redelivering(scene),
                 new Jobs(scene),
                 new Crowds(scene),
                 smallHeap,

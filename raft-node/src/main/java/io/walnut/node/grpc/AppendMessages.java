@@ -49,6 +49,7 @@ final class AppendMessages {
                 optional(move.hasExpectedOffset(), move.getExpectedOffset()),
                 move.getLeaseEpoch(),
                 move.getDeadLetter(),
+                optional(move.hasRedeliveredOffset(), move.getRedeliveredOffset()),
                 move.getLogId());
     }
 

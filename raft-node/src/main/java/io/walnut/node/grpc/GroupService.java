@@ -6,6 +6,7 @@ import io.grpc.stub.StreamObserver;
 import io.walnut.node.service.GroupOperations;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.coordinator.ConsumerGroup;
+import io.walnut.node.service.cursor.RedeliveryOperations;
 import io.walnut.node.service.cursor.WorkerFailures;
 import io.walnut.node.service.log.LetterLogs;
 import io.walnut.node.service.queue.QueueOperations;
@@ -21,6 +22,8 @@ import io.walnut.protocol.v1.GroupServiceGrpc;
 import io.walnut.protocol.v1.GroupTotals;
 import io.walnut.protocol.v1.ListGroupsRequest;
 import io.walnut.protocol.v1.ListGroupsResponse;
+import io.walnut.protocol.v1.RedeliverRequest;
+import io.walnut.protocol.v1.RedeliverResponse;
 import io.walnut.protocol.v1.ReportFailureRequest;
 import io.walnut.protocol.v1.ReportFailureResponse;
 import io.walnut.protocol.v1.SeekGroupRequest;
@@ -36,6 +39,7 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
     private final RecordCopies copies;
     private final LetterLogs letterLogs;
     private final WorkerFailures failures;
+    private final RedeliveryOperations redeliveries;
     private final GrpcErrors errors;
 
     GroupService(NodeService service, GrpcErrors errors) {
@@ -43,6 +47,7 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
         this.copies = service.copies();
         this.letterLogs = service.letterLogs();
         this.failures = service.failures();
+        this.redeliveries = service.redeliveries();
         this.errors = errors;
     }
 
@@ -141,6 +146,21 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                     request.getTargetLog(),
                     AppendMessages.update(request.getMove()));
             return CopyRecordResponse.getDefaultInstance();
+        });
+    }
+
+    @Override
+    public void redeliver(RedeliverRequest request, StreamObserver<RedeliverResponse> client) {
+        errors.answer(client, () -> {
+            redeliveries.request(
+                    CallContexts.current(request),
+                    request.getGroup(),
+                    request.getRecordsList().stream()
+                            .map(each -> new RedeliveryOperations.Records(
+                                    each.getLog(), each.getLogId(), each.getOffsetsList()))
+                            .toList(),
+                    AppendMessages.update(request.getMove()));
+            return RedeliverResponse.getDefaultInstance();
         });
     }
 

@@ -374,11 +374,14 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
                             request.getCursor(),
                             request.getOwner(),
                             request.getDurationMs(),
-                            request.getEpoch());
+                            request.getEpoch(),
+                            request.getWholeTopic());
             return LeaseCursorResponse.newBuilder()
                     .setEpoch(leased.epoch())
                     .setExpiresMs(leased.expiresMs())
                     .setOffset(leased.offset())
+                    .addAllRedeliveries(service.redeliveries()
+                            .waitingFor(CallContexts.current(), request.getLog(), request.getCursor(), leased.epoch()))
                     .build();
         });
     }

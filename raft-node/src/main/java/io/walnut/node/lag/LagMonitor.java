@@ -7,6 +7,7 @@ import io.walnut.node.metrics.NodeMetrics.Sample;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.QueueInfo;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.machine.Backlogs;
 import io.walnut.wal.logs.machine.Backlogs.Unread;
 import io.walnut.wal.logs.state.CursorState;
@@ -159,20 +160,21 @@ public final class LagMonitor implements AutoCloseable {
                 long id = ids.nextLong();
                 Map<String, CursorState> cursors = logs.cursors(id);
                 if (!cursors.isEmpty()) {
-                    logs.log(id)
-                            .ifPresent(log -> cursors.forEach(
-                                    (name, cursor) -> add(log, name, cursor.offset(), cursor.movedMs())));
+                    logs.log(id).ifPresent(log -> cursors.forEach((name, cursor) -> add(log, name, cursor)));
                 }
             }
             for (ExternalCursor cursor : external.get()) {
-                logs.log(cursor.logId()).ifPresent(log -> add(log, cursor.name(), cursor.offset(), cursor.movedMs()));
+                var state = new CursorState(cursor.offset(), cursor.movedMs(), "", Command.NO_EPOCH, 0);
+                logs.log(cursor.logId()).ifPresent(log -> add(log, cursor.name(), state));
             }
             List<LagReading> worst = ranking.worst();
             return new LagReport(nowMs, worst.size() == ranking.count(), worst);
         }
 
-        private void add(LogInfo log, String cursor, long offset, long movedMs) {
-            Unread backlog = logs.from(log, offset);
+        private void add(LogInfo log, String cursor, CursorState state) {
+            long offset = state.firstUnfinished();
+            long movedMs = state.movedMs();
+            Unread backlog = logs.of(log, state);
             long stalledMs = 0;
             if (backlog.readable()) {
                 // Once retention has overtaken a cursor, the oldest record is younger than the cursor's wait.

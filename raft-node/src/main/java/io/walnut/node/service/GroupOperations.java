@@ -208,7 +208,7 @@ public final class GroupOperations {
             }
             positions.add(queues.status(log, name)
                     .map(queue -> position(log, name, queue))
-                    .orElseGet(() -> position(log, state.offset(), state.isLeased(nowMs) ? state.owner() : "")));
+                    .orElseGet(() -> position(log, state, state.isLeased(nowMs) ? state.owner() : "")));
         });
         ConsumerGroup.Kind kind = name.startsWith(ConsumerGroup.KAFKA_PREFIX)
                 ? ConsumerGroup.Kind.KAFKA
@@ -260,17 +260,17 @@ public final class GroupOperations {
                         .sorted(BY_PARTITION)
                         .map(log -> position(
                                 log,
-                                state.offsets().getOrDefault(log.name(), 0L),
+                                CursorState.at(state.offsets().getOrDefault(log.name(), 0L)),
                                 state.owners().getOrDefault(log.name(), "")))
                         .toList());
     }
 
-    private ConsumerGroup.Position position(LogInfo log, long offset, String member) {
-        Backlogs.Unread unread = replica.backlogs().from(log, offset);
+    private ConsumerGroup.Position position(LogInfo log, CursorState cursor, String member) {
+        Backlogs.Unread unread = replica.backlogs().of(log, cursor);
         return new ConsumerGroup.Position(
                 log.name(),
                 catalog.names().topicOrLog(log.name()),
-                offset,
+                cursor.offset(),
                 log.endOffset(),
                 unread.records(),
                 unread.ageMs(replica.environment().millis()),

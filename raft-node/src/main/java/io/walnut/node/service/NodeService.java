@@ -19,6 +19,7 @@ import io.walnut.node.service.coordinator.CoordinatorOperations;
 import io.walnut.node.service.coordinator.ShareQueues;
 import io.walnut.node.service.cursor.CursorOperations;
 import io.walnut.node.service.cursor.LagOperations;
+import io.walnut.node.service.cursor.RedeliveryOperations;
 import io.walnut.node.service.cursor.WorkerFailures;
 import io.walnut.node.service.log.DeletedLogOperations;
 import io.walnut.node.service.log.LetterLogs;
@@ -69,6 +70,7 @@ public final class NodeService implements AutoCloseable {
     private final DeadLetters deadLetters;
     private final RecordCopies copies;
     private final WorkerFailures failures;
+    private final RedeliveryOperations redeliveries;
     private final LagOperations lag;
     private final ProducerOperations producers;
     private final TransactionOperations transactions;
@@ -146,6 +148,7 @@ public final class NodeService implements AutoCloseable {
         this.failures = new WorkerFailures(replica, leader, calls);
         metrics.seriesOfLogs(
                 Metric.WALNUT_WORKER_FAILING_OFFSET, visible -> failures.series(visible, config.cursorsInMetrics()));
+        this.redeliveries = new RedeliveryOperations(replica, leader, lookup, shares, wait, calls);
         this.copies = new RecordCopies(replica, lookup, appends);
         this.producers = new ProducerOperations(replica, leader, lookup, wait, calls);
         this.access = new AccessOperations(
@@ -233,6 +236,10 @@ public final class NodeService implements AutoCloseable {
 
     public WorkerFailures failures() {
         return failures;
+    }
+
+    public RedeliveryOperations redeliveries() {
+        return redeliveries;
     }
 
     public RecordCopies copies() {

@@ -160,6 +160,47 @@ class WorkerBatchesTest extends WithNode {
         assertThat(walnut.cursor(in, in)).hasValue(2);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aCallThatHangsDoesNotHoldBackTheFinishedRecords(boolean stops) throws Exception {
+        input("a", "b", "hangs");
+        var hanging = new CountDownLatch(1);
+        var released = new CountDownLatch(1);
+        try (Worker worker = worker().lease(stops ? Duration.ofHours(1) : Duration.ofSeconds(3))
+                .startForEach((_, record) -> {
+                    if (text(record).equals("hangs")) {
+                        hanging.countDown();
+                        released.await();
+                    }
+                    return List.of();
+                })) {
+            hanging.await();
+            if (stops) {
+                Thread.startVirtualThread(worker::close);
+            }
+            try {
+                await("the finished records", () -> walnut.cursor(in, in).orElse(0) == 2);
+            } finally {
+                released.countDown();
+            }
+        }
+        assertThat(walnut.cursor(in, in)).hasValue(3);
+    }
+
+    @Test
+    void aPartitionThatIsAddedWhileItsWorkersAreStoppedShowsItsLag() {
+        PartitionedLog topic = walnut.partitioned("grows");
+        topic.create(1, LogSettings.KEEP_ALL);
+        try (Worker whole = walnut.worker("whole", "grows").start((_, _) -> List.of());
+                Worker part = walnut.worker("part", List.of("grows/0")).start((_, _) -> List.of())) {
+            await("both leases", () -> whole.logs().size() + part.logs().size() == 2);
+        }
+        topic.grow(2);
+        walnut.append("grows/1", Record.of(KEY));
+        assertThat(walnut.groups().describe("whole").summary().lag()).isOne();
+        assertThat(walnut.groups().describe("part").summary().lag()).isZero();
+    }
+
     @Test
     void aStopInterruptsAHandlerThatOutlastsTheLease() throws Exception {
         input("a");

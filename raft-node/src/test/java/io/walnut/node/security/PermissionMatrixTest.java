@@ -112,6 +112,7 @@ class PermissionMatrixTest {
             SeekGroup            | some     | name: 'unknown'
             DeleteGroup          | some     | name: 'unknown'
             CopyRecord           | read     | log: '%s'
+            Redeliver            | consume  | move {log: '%s'}
             ReportFailure        | consume  | log: '%s'
             ConfigureQueue       | consume  | log: '%s'
             DescribeQueue        | any      | log: '%s' queue: 'q'

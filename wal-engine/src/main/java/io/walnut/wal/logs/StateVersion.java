@@ -160,6 +160,12 @@ public final class StateVersion {
     /** Each partition stores its {@link Boundaries}. */
     public static final int BOUNDARIES = 6;
 
+    /** Records below a cursor or queue can be delivered to it again. */
+    public static final int REDELIVERIES = 6;
+
+    /** A lease can make its cursor one of the whole topic. */
+    public static final int TOPIC_LEASES = 6;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0");
 

@@ -57,6 +57,7 @@ public final class Model {
     public long storedTopicsIndex = ModelRecord.NEVER;
 
     final ModelCursors cursors = new ModelCursors(this);
+    public final ModelRedeliveries redeliveries = new ModelRedeliveries(this);
 
     final LogStateMachine replica = new LogStateMachine();
     long nowMs;
@@ -357,6 +358,7 @@ public final class Model {
                     case Command.MoveTopicCursor move -> onTopic(move.series(), logs -> topics.grounds(logs, move));
                     case Command.SkipOffsets skip -> logRules.skip(skip);
                     case Command.Lease lease -> cursors.grounds(lease);
+                    case Command.Redeliver redeliver -> redeliveries.grounds(redeliver);
                     case Command.OpenProducer open ->
                         log(open.logId()).producers.grounds(open);
                     case Command.ResolveProducer resolve ->
@@ -432,6 +434,7 @@ public final class Model {
             case Command.UseQueues use -> queues.apply(use, (Result.Queues) result);
             case Command.CommitCursor commit -> cursors.move(moveOf(commit, existing(commit.name())));
             case Command.Lease lease -> cursors.lease(lease, (Result.Leased) result);
+            case Command.Redeliver redeliver -> redeliveries.add(redeliver);
             case Command.SkipOffsets skip -> {
                 log(skip.logId()).moveEnd(skip.toOffset());
                 log(skip.logId()).writerEpoch = skip.newEpoch();
@@ -582,6 +585,7 @@ public final class Model {
         log.archivedEnd = archive().extents(log.id).endOffset();
         removals.judge(log, command, span.log(), span.compaction().removed());
         log.producers.compare();
+        redeliveries.compare(log);
         replica.logs()
                 .cursors(log.name)
                 .forEach((name, found) -> check(

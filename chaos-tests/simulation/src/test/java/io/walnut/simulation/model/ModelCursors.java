@@ -68,6 +68,7 @@ final class ModelCursors {
     void move(Command.CursorMove move) {
         ModelLog log = model.log(move.logId());
         model.queues.moved(move);
+        model.redeliveries.moved(move);
         if (move.offset() == Command.NO_CURSOR) {
             log.cursors.remove(move.cursor());
             model.topics.cursorRemoved(log, move.cursor());
@@ -82,6 +83,9 @@ final class ModelCursors {
         var key = new Key(log.id, lease.cursor());
         Lease before = leases.get(key);
         log.cursors.putIfAbsent(lease.cursor(), 0L);
+        if (lease.wholeTopic()) {
+            model.topics.extend(log, lease.cursor());
+        }
         check(
                 result.offset() == log.cursors.get(lease.cursor())
                         && (lease.durationMs() == 0 || result.expiresMs() == lease.timestampMs() + lease.durationMs())
@@ -107,6 +111,11 @@ final class ModelCursors {
     /** A queue has no lease. */
     void becameQueue(long logId, String cursor) {
         leases.remove(new Key(logId, cursor));
+    }
+
+    /** Returns the grounds for refusing a change that only the owner of a lease may make. */
+    Grounds leased(long logId, String cursor, long epoch, long timeMs) {
+        return leaseGrounds(new Key(logId, cursor), "", epoch, timeMs).must(epoch == Command.NO_EPOCH, Reason.FENCED);
     }
 
     /** Returns the grounds for refusing a change by a caller without a lease. */

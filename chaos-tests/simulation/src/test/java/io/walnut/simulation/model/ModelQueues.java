@@ -236,6 +236,10 @@ public final class ModelQueues {
     Grounds grounds(List<Settlement> settlements, boolean withRecords, long timeMs) {
         var grounds = new Grounds();
         for (Settlement settlement : settlements) {
+            if (settlement.endsRedelivery()) {
+                grounds.and(model.redeliveries.grounds(settlement, timeMs));
+                continue;
+            }
             var key = new Key(settlement.logId(), settlement.queue());
             grounds.and(exists(key.logId, key.name));
             for (long offset = settlement.from(); offset < settlement.to() && queues.containsKey(key); offset++) {
@@ -318,6 +322,7 @@ public final class ModelQueues {
                         .settings =
                 configure.settings();
         queues.get(new Key(log.id, configure.queue())).configuredMs = model.nowMs;
+        model.redeliveries.becameQueue(log, configure.queue());
     }
 
     void reset(QueueRequest.Reset reset) {
@@ -331,6 +336,21 @@ public final class ModelQueues {
                             Math.min(reset.unfinished().to(i), queue.start))
                     .forEach(offset -> job(key, offset));
         }
+    }
+
+    /** queues.md: a redelivered job "gets all its attempts again". One that is not finished stays as it is. */
+    void redeliver(ModelLog log, String name, long offset) {
+        var key = new Key(log.id, name);
+        if (isLive(key, offset) && unfinished(key).noneMatch(record -> record.offset == offset)) {
+            queues.get(key).jobs.put(offset, new Job());
+        }
+    }
+
+    /** Returns the number of jobs that have been delivered, or are to be delivered again, and have not ended. */
+    long open(ModelLog log, String name) {
+        return queues.get(new Key(log.id, name)).jobs.values().stream()
+                .filter(job -> job.endedIndex == ModelRecord.NEVER)
+                .count();
     }
 
     /** For a command that has set or removed a cursor. */
@@ -467,6 +487,10 @@ public final class ModelQueues {
         List<String> letters = new ArrayList<>();
         List<Boolean> mayLackValue = new ArrayList<>();
         for (Settlement settlement : settlements) {
+            if (settlement.endsRedelivery()) {
+                model.redeliveries.finish(settlement);
+                continue;
+            }
             var key = new Key(settlement.logId(), settlement.queue());
             for (long offset = settlement.from(); offset < settlement.to(); offset++) {
                 if (isLive(key, offset)) {
@@ -528,6 +552,7 @@ public final class ModelQueues {
         job.locked = settlement.outcome() == Settlement.Outcome.EXTEND;
         boolean ends = switch (settlement.outcome()) {
             case ACK, DEAD_LETTER -> true;
+            case REDELIVERED -> throw new IllegalArgumentException("not a settlement of a job");
             case EXTEND -> {
                 job.dueMs = timeMs + (given < 0 ? settings.lockMs() : given);
                 yield false;

@@ -445,6 +445,20 @@ public final class ModelTopics {
         return new Command.CursorMove(log.id, command.cursor(), Command.ANY_OFFSET, offset, Command.NO_EPOCH);
     }
 
+    /**
+     * consumers.md: the workers of a topic have a cursor in each partition, "also in one that is added while they are stopped". Bug:
+     * new-partition-hides-its-lag.
+     */
+    void extend(ModelLog log, String cursor) {
+        List<ModelLog> all = partitionsWith(log);
+        if (all.stream()
+                .noneMatch(each -> model.limits.lacksRoom(each, cursor)
+                        || model.queues.of(each).contains(cursor))) {
+            all.forEach(each -> each.cursors.putIfAbsent(cursor, 0L));
+            of(log).ifPresent(topic -> topic.cursors.add(cursor));
+        }
+    }
+
     void cursorRemoved(ModelLog log, String cursor) {
         of(log).ifPresent(topic -> topic.remove(cursor));
     }

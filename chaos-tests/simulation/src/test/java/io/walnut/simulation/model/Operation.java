@@ -65,6 +65,7 @@ public enum Operation {
             case Command.ForgetProducers forget -> CHANGE_OF_PRODUCER.byId(model, forget.logIds().stream());
             case Command.CommitCursor commit -> CURSOR_MOVE.byName(model, commit.name());
             case Command.Lease lease -> CURSOR_MOVE.byId(model, Stream.of(lease.logId()));
+            case Command.Redeliver redeliver -> CURSOR_MOVE.byId(model, redeliver.offsets().keySet().stream());
             case Command.MoveTopicCursor move -> CURSOR_MOVE.of(model, move.series());
             case Command.UseQueues use -> of(use.requests().getFirst(), model);
             case Command.ConfigureTopicQueue queue -> CHANGE_OF_QUEUE.of(model, queue.series());

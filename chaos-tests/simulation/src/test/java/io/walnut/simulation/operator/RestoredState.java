@@ -115,6 +115,7 @@ final class RestoredState {
         var queues = state.queues();
         state.logs().cursors(log.nameAt(index)).forEach((name, cursor) -> {
             facts.put("cursor " + name, cursor.offset());
+            facts.put("redeliveries of " + name, cursor.redeliveries());
             queues.info(log.id, name, 0).ifPresent(queue -> {
                 facts.put("queue " + name, queue);
                 facts.put("jobs of " + name, queues.unfinished(log.id, name));

@@ -383,6 +383,7 @@ public final class TopicViews implements Activity {
                 });
     }
 
+    /** consumers.md: until a redelivered record is finished, "it counts in the group's lag". */
     private void judge(ConsumerGroup group, Map<String, ModelLog> logs) {
         String name = group.name();
         Predicate<ModelLog> hasQueue = log -> model.queues.of(log).contains(name);
@@ -403,7 +404,10 @@ public final class TopicViews implements Activity {
                                                 ? model.queues
                                                         .info(log, name, scene.scheduler.millis())
                                                         .depth()
-                                                : ModelTopic.recordsFrom(log, log.cursors.get(name)),
+                                                : ModelTopic.recordsFrom(log, log.cursors.get(name))
+                                                        + model.redeliveries
+                                                                .of(log, name)
+                                                                .size(),
                                         hasQueue.test(log)))));
         same(
                 "a group is the cursors of one name",

@@ -36,7 +36,7 @@ import jdk.jfr.Event;
 
 /** Consumers of queues that are slow, fail, die and repeat their requests, and the operator of these queues. */
 public final class Jobs implements Activity {
-    private static final String QUEUE = "jobs";
+    static final String QUEUE = "jobs";
 
     private final Scene scene;
     private final Model model;

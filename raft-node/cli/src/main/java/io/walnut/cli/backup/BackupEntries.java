@@ -196,6 +196,7 @@ final class BackupEntries implements AutoCloseable {
             case Command.MoveTopicCursor move -> move.timestampMs();
             case Command.EndTransaction end -> end.timestampMs();
             case Command.Lease lease -> lease.timestampMs();
+            case Command.Redeliver redeliver -> redeliver.timestampMs();
             case Command.UseQueues use -> use.timestampMs();
             case Command.Expire expire -> expire.timestampMs();
             case Command.Retain retain -> retain.timestampMs();

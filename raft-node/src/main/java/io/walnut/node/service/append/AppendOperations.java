@@ -283,13 +283,18 @@ public final class AppendOperations {
         leader.requireLeader();
         long bytes = checkParts(batches, updates, 0);
         List<Command.CursorMove> moves = new ArrayList<>();
+        List<Settlement> settlements = new ArrayList<>();
         for (CursorUpdate update : updates) {
             LogInfo log = expected.find(call, update.log(), update.logId());
-            lookup.requireReadable(call, log, update.offset());
-            moves.add(update.toMove(log));
+            if (updates.size() == 1 && update.redelivered().isPresent()) {
+                settlements.add(update.toSettlement(log));
+            } else {
+                lookup.requireReadable(call, log, update.offset());
+                moves.add(update.toMove(log));
+            }
         }
         List<Quotas.Use> uses = admit(call, batches);
-        return repeatWhileStale(() -> applyAll(call, batches, uses, moves, List.of(), bytes));
+        return repeatWhileStale(() -> applyAll(call, batches, uses, moves, settlements, bytes));
     }
 
     /** Like {@link #appendAll}, with settlements that the caller is allowed to make. */

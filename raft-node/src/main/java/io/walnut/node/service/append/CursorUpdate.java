@@ -4,6 +4,7 @@ import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.Settlement;
 import java.util.OptionalLong;
 
 /**
@@ -12,6 +13,7 @@ import java.util.OptionalLong;
  * @param expectedOffset where the cursor must be before the move
  * @param leaseEpoch the epoch of the caller's lease, or {@link Command#NO_EPOCH}
  * @param deadLetter whether the caller gives up a record with this move, and appends its dead letter in the same call
+ * @param redelivered the offset of a record that was delivered again, and that this update finishes instead of moving the cursor
  * @param logId the id that the log must have, or {@link Command#ANY_LOG}
  */
 public record CursorUpdate(
@@ -21,16 +23,42 @@ public record CursorUpdate(
         OptionalLong expectedOffset,
         long leaseEpoch,
         boolean deadLetter,
+        OptionalLong redelivered,
         long logId) {
     /** The encoded size of a cursor move, without the name of the cursor. */
     public static final int MOVE_BYTES = 34;
 
     public CursorUpdate(String log, String cursor, long offset, OptionalLong expectedOffset, long leaseEpoch) {
-        this(log, cursor, offset, expectedOffset, leaseEpoch, false, Command.ANY_LOG);
+        this(log, cursor, offset, expectedOffset, leaseEpoch, false, OptionalLong.empty(), Command.ANY_LOG);
     }
 
     public CursorUpdate withLogId(long id) {
-        return new CursorUpdate(log, cursor, offset, expectedOffset, leaseEpoch, deadLetter, id);
+        return new CursorUpdate(log, cursor, offset, expectedOffset, leaseEpoch, deadLetter, redelivered, id);
+    }
+
+    Settlement toSettlement(LogInfo found) throws ServiceException {
+        long finished = redelivered.orElseThrow();
+        ArgumentChecks.checkCursorName(cursor);
+        ArgumentChecks.checkOffset(finished);
+        ArgumentChecks.checkOffset(finished + 1);
+        ArgumentChecks.checkLeaseEpoch(leaseEpoch);
+        return new Settlement(
+                found.id(),
+                cursor,
+                finished,
+                finished + 1,
+                leaseEpoch,
+                Settlement.Outcome.REDELIVERED,
+                Settlement.DEFAULT_DURATION,
+                "");
+    }
+
+    /** Throws unless a repeat of this update would be refused. */
+    public void requireUnrepeatable() throws ServiceException {
+        if (redelivered.isEmpty() && (expectedOffset.isEmpty() || expectedOffset.getAsLong() == offset)) {
+            throw ServiceException.invalid(
+                    "a repeated call would take effect again; expected the move of a cursor from a given offset to another one");
+        }
     }
 
     public Command.CursorMove toMove(LogInfo found) throws ServiceException {
@@ -43,6 +71,10 @@ public record CursorUpdate(
     }
 
     private Command.CursorMove toMove(LogInfo found, long target) throws ServiceException {
+        if (redelivered.isPresent()) {
+            throw ServiceException.invalid(
+                    "this move finishes a redelivered record; expected it to be the only move of an atomic append");
+        }
         ArgumentChecks.checkCursorName(cursor);
         ArgumentChecks.checkOffset(expectedOffset.orElse(0));
         ArgumentChecks.checkLeaseEpoch(leaseEpoch);
@@ -51,6 +83,6 @@ public record CursorUpdate(
     }
 
     public boolean isConditional() {
-        return expectedOffset.isPresent() || leaseEpoch != Command.NO_EPOCH;
+        return expectedOffset.isPresent() || leaseEpoch != Command.NO_EPOCH || redelivered.isPresent();
     }
 }

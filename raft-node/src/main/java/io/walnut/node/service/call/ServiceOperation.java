@@ -26,6 +26,8 @@ public enum ServiceOperation {
     CONFIGURE_QUEUE(Permission.CONSUME, true),
     /** Moves the cursors of a group. */
     SEEK_GROUP(Permission.CONSUME, true),
+    /** Has records delivered to a group again. */
+    REDELIVER(Permission.CONSUME, true),
     /** Deletes a Kafka group, or some of its offsets. */
     DELETE_GROUP(Permission.DELETE_GROUP, true),
     OPEN_PRODUCER(Permission.APPEND, false),

@@ -294,6 +294,20 @@ public final class CursorOperations {
     public Result.Leased lease(
             CallContext call, String name, long logId, String cursor, String owner, long durationMs, long epoch)
             throws ServiceException {
+        return lease(call, name, logId, cursor, owner, durationMs, epoch, false);
+    }
+
+    /** @param wholeTopic whether the other partitions of the log's topic should get the cursor too, now and when they are added */
+    public Result.Leased lease(
+            CallContext call,
+            String name,
+            long logId,
+            String cursor,
+            String owner,
+            long durationMs,
+            long epoch,
+            boolean wholeTopic)
+            throws ServiceException {
         return calls.run(call, ServiceOperation.LEASE_CURSOR, name, () -> {
             LogInfo log = lookup.atLeader(call, name, logId);
             int ownerBytes = owner.getBytes(StandardCharsets.UTF_8).length;
@@ -306,8 +320,20 @@ public final class CursorOperations {
             ArgumentChecks.checkCursorName(cursor);
             shares.authorize(call, ServiceOperation.LEASE_CURSOR, cursor);
             ArgumentChecks.checkLeaseEpoch(epoch);
-            Command lease = new Command.Lease(nowMs, log.id(), cursor, owner, durationMs, epoch);
+            boolean extendsCursor = wholeTopic && mayExtendToTopic(call, log, cursor);
+            Command lease = new Command.Lease(nowMs, log.id(), cursor, owner, durationMs, epoch, extendsCursor);
             return (Result.Leased) wait.forChange(call, leader.apply(lease));
         });
+    }
+
+    private boolean mayExtendToTopic(CallContext call, LogInfo log, String cursor) {
+        return replica.stateVersion() >= StateVersion.TOPIC_LEASES
+                && replica.topics()
+                        .of(log.name())
+                        .filter(topic -> !topic.state().cursors().contains(cursor)
+                                && IntStream.range(0, topic.partitions())
+                                        .allMatch(number ->
+                                                call.may(ServiceOperation.LEASE_CURSOR, topic.partition(number))))
+                        .isPresent();
     }
 }

@@ -53,6 +53,7 @@ public final class WorkerFailures {
             return cursor != null
                     && cursor.offset() == cursorOffset
                     && cursor.movedMs() == movedMs
+                    && cursor.isUnfinished(failure.offset)
                     && failure.offset < log.endOffset();
         }
     }
@@ -70,7 +71,7 @@ public final class WorkerFailures {
             leader.requireLeader();
             LogInfo found = replica.find(log).orElse(null);
             CursorState state = replica.cursors(log).get(cursor);
-            if (found == null || state == null || state.offset() > offset) {
+            if (found == null || state == null || !state.isUnfinished(offset)) {
                 return false;
             }
             long nowMs = leader.nowMs();

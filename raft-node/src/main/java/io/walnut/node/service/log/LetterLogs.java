@@ -25,7 +25,7 @@ public final class LetterLogs {
     /** Each worker of a group leases a cursor of its own in the empty log with this prefix and the group's name. */
     public static final String ROSTER_PREFIX = "workers/";
 
-    /** {@code walnut group replay} moves the cursor with this prefix and the group's name. */
+    /** {@code walnut group redeliver} and {@code replay} move the cursor with this prefix and the group's name. */
     private static final String REPLAY_PREFIX = "replay/";
 
     private static final int MAX_LOGS = 8;

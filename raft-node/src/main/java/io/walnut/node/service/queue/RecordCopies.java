@@ -52,10 +52,7 @@ public final class RecordCopies {
         call.authorize(ServiceOperation.READ, log);
         ArgumentChecks.checkOffset(offset);
         checkHeaders(letterHeaders);
-        if (move.expectedOffset().isEmpty() || move.expectedOffset().getAsLong() == move.offset()) {
-            throw ServiceException.invalid(
-                    "a repeated call would append the record again; expected the move of a cursor from a given offset to another one");
-        }
+        move.requireUnrepeatable();
         call.authorize(ServiceOperation.APPEND, target); // check before reserving memory for the record
         call.reserve(LARGEST_RECORD_BYTES);
         long logId = log.equals(move.log()) ? move.logId() : Command.ANY_LOG;

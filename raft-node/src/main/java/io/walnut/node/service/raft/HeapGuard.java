@@ -124,7 +124,7 @@ public final class HeapGuard {
     /** Writes a command if there is space for it, and reserves that space until the command is applied. */
     <T> CompletableFuture<T> admit(Command command, Supplier<CompletableFuture<T>> write) throws ServiceException {
         long bytes = HeapLimit.growthBytes(state.get(), command);
-        long jobs = HeapLimit.newJobs(command);
+        long jobs = HeapLimit.newJobs(state.get(), command);
         // Reserved before the check, so that at least one of two concurrent commands sees the other.
         HeapUsage expected = expected(pendingBytes.getAndAdd(bytes), pendingJobs.getAndAdd(jobs));
         CompletableFuture<T> applied = null;

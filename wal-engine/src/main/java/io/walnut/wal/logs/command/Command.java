@@ -297,9 +297,36 @@ public sealed interface Command {
      * @param owner anything that the owner recognises itself by
      * @param durationMs for how long; 0 ends the lease
      * @param epoch {@link #NO_EPOCH} to take the lease, and its epoch to extend or end it
+     * @param wholeTopic whether the other partitions of the log's topic get the cursor too, at 0, including those that are added later.
+     *     Ignored if one of them has no room for it, or has a queue of that name
      */
-    record Lease(long timestampMs, long logId, String cursor, String owner, long durationMs, long epoch)
-            implements Command {}
+    record Lease(
+            long timestampMs, long logId, String cursor, String owner, long durationMs, long epoch, boolean wholeTopic)
+            implements Command {
+        public Lease(long timestampMs, long logId, String cursor, String owner, long durationMs, long epoch) {
+            this(timestampMs, logId, cursor, owner, durationMs, epoch, false);
+        }
+    }
+
+    /**
+     * Has records delivered again to the cursors or queues of one name, and moves another cursor past their dead letters: all of it or
+     * nothing. A record that the group has yet to get is left alone.
+     *
+     * @param offsets by the id of their log
+     */
+    record Redeliver(long timestampMs, String group, SortedMap<Long, OffsetRanges> offsets, CursorMove move)
+            implements Command {
+        public Redeliver {
+            offsets = Collections.unmodifiableSortedMap(new TreeMap<>(offsets));
+            if (move.offset() < 0 || move.expectedOffset() < 0 || move.leaseEpoch() < NO_EPOCH) {
+                throw new IllegalArgumentException("expected the move of a cursor from one offset to another: " + move);
+            }
+        }
+
+        public long records() {
+            return offsets.values().stream().mapToLong(OffsetRanges::offsets).sum();
+        }
+    }
 
     /**
      * Begins the next epoch of a producer, so that nothing of an earlier one can arrive any more. The log never forgets a producer
@@ -766,6 +793,10 @@ public sealed interface Command {
             case Retain retain when retain.hasExactOffsets() -> StateVersion.SUPERSEDED_VALUES;
             case Compact compact when compact.forgottenEnd() > 0 -> StateVersion.KEY_VERSIONS;
             case Append append when AppendItem.needVersions(append.items()) -> StateVersion.KEY_VERSIONS;
+            case Redeliver _ -> StateVersion.REDELIVERIES;
+            case Transaction transaction
+            when transaction.settlements().stream().anyMatch(Settlement::endsRedelivery) -> StateVersion.REDELIVERIES;
+            case Lease lease when lease.wholeTopic() -> StateVersion.TOPIC_LEASES;
             case Transaction transaction when AppendItem.needVersions(transaction.items()) -> StateVersion.KEY_VERSIONS;
             case Append append when AppendItem.needTopics(append.items()) -> StateVersion.STORED_TOPICS;
             case Transaction transaction when AppendItem.needTopics(transaction.items()) -> StateVersion.STORED_TOPICS;

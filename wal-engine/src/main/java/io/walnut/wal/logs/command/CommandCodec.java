@@ -104,6 +104,9 @@ import java.util.TreeMap;
  *  import keys    | 1 | 67 | keys i64 | (id 16 bytes | content hash i64 | offset i64 | timestamp i64 | expires i64) ... |
  *  finish restore | 1 | 68 | series | name | single u8 |
  *  compact        | 1 | 69 | as 47 | forgotten end i64 |
+ *  undelete       | 1 | 70 | as 62 | timestamp i64 |
+ *  redeliver      | 1 | 71 | timestamp i64 | group | logs u32 | (log id u64 | ranges u32 | (from i64 | to i64) ...) ... | move |
+ *  topic's lease  | 1 | 72 | as 13 |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -223,6 +226,17 @@ final class CommandCodec {
                         .ids(move.offsets())
                         .flag(move.resetsQueue())
                         .finish();
+            case Command.Redeliver(long timestampMs, String group, var offsets, CursorMove move) -> {
+                FieldWriter fields =
+                        new FieldWriter(71).i64(timestampMs).text(group).i32(offsets.size());
+                offsets.forEach((logId, ranges) -> fields.i64(logId).ranges(ranges));
+                yield fields.i64(move.logId())
+                        .i64(move.expectedOffset())
+                        .i64(move.offset())
+                        .i64(move.leaseEpoch())
+                        .text(move.cursor())
+                        .finish();
+            }
             case Command.TrimSeries(LogSeries series, List<Long> offsets) ->
                 new FieldWriter(59).series(series).ids(offsets).finish();
             case Command.Supersede(long logId, OffsetRanges offsets, long trimmedId, long trimOffset) ->
@@ -376,7 +390,7 @@ final class CommandCodec {
             case Lease lease -> {
                 byte[] cursor = Bytes.text(lease.cursor());
                 byte[] owner = Bytes.text(lease.owner());
-                ByteBuffer target = allocate(13, 4 * 8 + 2 + cursor.length + 2 + owner.length)
+                ByteBuffer target = allocate(lease.wholeTopic() ? 72 : 13, 4 * 8 + 2 + cursor.length + 2 + owner.length)
                         .putLong(lease.timestampMs())
                         .putLong(lease.logId())
                         .putLong(lease.durationMs())

@@ -103,14 +103,14 @@ final class CommandDecoder {
             }
             case 11 -> new Upgrade(first);
             case 12 -> new Transaction(first, items(bytes, ItemPrefix.CONDITION, 0), moves(bytes));
-            case 13 -> {
+            case 13, 72 -> {
                 long logId = bytes.i64();
                 long durationMs = bytes.i64();
                 long epoch = bytes.i64();
                 if (durationMs < 0 || epoch < Command.NO_EPOCH) {
                     throw new MalformedException("lease command: duration " + durationMs + " ms, epoch " + epoch);
                 }
-                yield new Lease(first, logId, bytes.string(), bytes.string(), durationMs, epoch);
+                yield new Lease(first, logId, bytes.string(), bytes.string(), durationMs, epoch, kind == 72);
             }
             case 14 -> new OpenProducer(first, producerId(bytes), bytes.i32(), flag(bytes));
             case 15 -> {
@@ -241,6 +241,7 @@ final class CommandDecoder {
             case 70 ->
                 new Command.Undelete(
                         first, bytes.string(), flag(bytes), flag(bytes), positive("the time", bytes.i64()));
+            case 71 -> new Command.Redeliver(first, bytes.string(), offsetsByLog(bytes), move(bytes));
             default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };
     }
@@ -395,17 +396,34 @@ final class CommandDecoder {
         }
         var moves = new ArrayList<CursorMove>(count);
         for (int i = 0; i < count; i++) {
-            long logId = bytes.i64();
-            long expected = bytes.i64();
-            long offset = bytes.i64();
-            long epoch = bytes.i64();
-            var move = new CursorMove(logId, bytes.string(), expected, offset, epoch);
-            if (expected < Command.ANY_OFFSET || offset < Command.NO_CURSOR || epoch < Command.NO_EPOCH) {
-                throw new MalformedException("transaction: " + move);
-            }
-            moves.add(move);
+            moves.add(move(bytes));
         }
         return moves;
+    }
+
+    private static CursorMove move(Bytes bytes) throws MalformedException {
+        long logId = bytes.i64();
+        long expected = bytes.i64();
+        long offset = bytes.i64();
+        long epoch = bytes.i64();
+        var move = new CursorMove(logId, bytes.string(), expected, offset, epoch);
+        if (expected < Command.ANY_OFFSET || offset < Command.NO_CURSOR || epoch < Command.NO_EPOCH) {
+            throw new MalformedException("transaction: " + move);
+        }
+        return move;
+    }
+
+    private static SortedMap<Long, OffsetRanges> offsetsByLog(Bytes bytes) throws MalformedException {
+        var offsets = new TreeMap<Long, OffsetRanges>();
+        for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
+            long logId = bytes.i64();
+            if (!offsets.isEmpty() && logId <= offsets.lastKey()) {
+                throw new MalformedException(
+                        "command: log " + logId + " follows log " + offsets.lastKey() + ", expected ascending ids");
+            }
+            offsets.put(logId, ranges(bytes));
+        }
+        return offsets;
     }
 
     private static List<AppendItem> items(Bytes bytes, ItemPrefix prefix, int least) throws MalformedException {

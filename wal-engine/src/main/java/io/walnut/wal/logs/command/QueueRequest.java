@@ -59,6 +59,8 @@ public sealed interface QueueRequest {
             case RenewLocks _ -> StateVersion.LOCK_RENEWAL;
             case Configure configure when configure.settings.hasFlags() -> StateVersion.QUEUE_CONTROLS;
             case Settle settle
+            when settle.settlements.stream().anyMatch(Settlement::endsRedelivery) -> StateVersion.REDELIVERIES;
+            case Settle settle
             when settle.settlements.stream().anyMatch(each -> each.outcome() == Settlement.Outcome.DEFER) ->
                 StateVersion.QUEUE_CONTROLS;
             case Configure _, Reset _, Take _, Settle _ -> StateVersion.QUEUES;

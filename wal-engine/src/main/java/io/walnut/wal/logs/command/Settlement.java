@@ -30,7 +30,9 @@ public record Settlement(
         /** Finishes jobs that are due to become dead letters. The leader appends the letters in the same command. */
         DEAD_LETTER,
         /** Takes the attempt back, because the due time of the jobs has not come. */
-        DEFER
+        DEFER,
+        /** Finishes records that were delivered again to a cursor that is no queue. The receipt is the epoch of its lease. */
+        REDELIVERED
     }
 
     /** @throws IllegalArgumentException with a message for the user */
@@ -48,6 +50,10 @@ public record Settlement(
     /** Settles a whole range, without an error. */
     public static Settlement of(long logId, String queue, JobRange jobs, Outcome outcome, long durationMs) {
         return new Settlement(logId, queue, jobs.from(), jobs.to(), jobs.receipt(), outcome, durationMs, "");
+    }
+
+    public boolean endsRedelivery() {
+        return outcome == Outcome.REDELIVERED;
     }
 
     /** Returns the encoded length of this settlement within a command. */

@@ -67,7 +67,7 @@ import org.jspecify.annotations.Nullable;
  *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
  *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged, 16 queues, 32 topic, 64 superseded,
  *              128 soft-deleted, 256 key scopes, 512 imported state, 1024 indexes keys, 2048 pending marks, 4096 returned, 8192 unusual deletion,
- *              16384 key metadata, 32768 boundaries
+ *              16384 key metadata, 32768 boundaries, 65536 redeliveries
  *            | if deleted: since + 1 v
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
@@ -85,6 +85,7 @@ import org.jspecify.annotations.Nullable;
  *            | if key metadata is flagged: generation v | forgotten LSN v | forgotten end v | home size + 1 v | stray end v | deleted end v
  *              | switches v | offset v ...
  *            | if boundaries are flagged: last number v | count v | (number v | end offset v | resizes v) ...
+ *            | if redeliveries are flagged: count v | (cursor u16 + UTF-8 | ranges as in the policy) ...
  *  packs     see {@link ImagePacks}
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
@@ -149,7 +150,9 @@ public final class Image {
 
     static final int BOUNDARIES = 32768;
 
-    static final int KNOWN_FURTHER_FLAGS = 2 * BOUNDARIES - 1;
+    static final int REDELIVERIES = 65536;
+
+    static final int KNOWN_FURTHER_FLAGS = 2 * REDELIVERIES - 1;
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -327,7 +330,12 @@ public final class Image {
         List<DeleteHolds.Hold> holds = log.compaction().holds().list();
         boolean paged = log.archived().list().stream().anyMatch(PagedExtents.class::isInstance);
         Deletion deletion = log.deletion();
+        Map<String, CursorState> cursors = log.cursors();
+        List<Map.Entry<String, CursorState>> redelivering = cursors.entrySet().stream()
+                .filter(cursor -> cursor.getValue().redeliveries().size() > 0)
+                .toList();
         int further = (paged ? PAGED : 0)
+                | (redelivering.isEmpty() ? 0 : REDELIVERIES)
                 | (log.queues().isEmpty() ? 0 : QUEUES)
                 | (log.topic().equals(TopicState.SINGLE) ? 0 : TOPIC)
                 | (holds.isEmpty() ? 0 : HOLDS)
@@ -385,7 +393,7 @@ public final class Image {
         }
         ProducerCodec.write(out, log.producers(), version);
         if (extras) {
-            writeExtras(out, details, log.cursors(), version);
+            writeExtras(out, details, cursors, version);
         }
         if (policy) {
             writePolicy(out, log.policy(), log.compaction());
@@ -459,6 +467,13 @@ public final class Image {
         }
         if ((further & BOUNDARIES) != 0) {
             writeBoundaries(out, log.boundaries());
+        }
+        if (!redelivering.isEmpty()) {
+            putVarint(out, redelivering.size());
+            for (Map.Entry<String, CursorState> cursor : redelivering) {
+                putText(out, cursor.getKey());
+                putRanges(out, cursor.getValue().redeliveries());
+            }
         }
     }
 

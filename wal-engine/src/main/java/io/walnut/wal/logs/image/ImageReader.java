@@ -383,6 +383,9 @@ public final class ImageReader {
         if ((further & Image.BOUNDARIES) != 0) {
             log.setBoundaries(readBoundaries(in, log));
         }
+        for (long left = (further & Image.REDELIVERIES) != 0 ? in.varint() : 0; left != 0; left--) {
+            readRedeliveries(in, log, cursors);
+        }
         if ((further & Image.INDEX_KEYS) != 0) {
             log.restorePolicy(log.policy().with(Map.of(LogPolicy.Setting.INDEX_KEYS, 1L)), log.compaction());
         }
@@ -390,6 +393,21 @@ public final class ImageReader {
             log.markEndAsHidden();
         }
         return log;
+    }
+
+    private static void readRedeliveries(ImageInput in, LogState log, Map<String, CursorState> known)
+            throws IOException, MalformedException {
+        String name = ImageQueues.text(in);
+        OffsetRanges offsets = readRanges(in);
+        CursorState cursor = known.get(name);
+        if (cursor == null || log.queues().containsKey(name)) {
+            throw new MalformedException(
+                    "image: log " + log.id + " has redeliveries for '" + name + "', expected one of its plain cursors");
+        }
+        log.withCursors(cursors -> {
+            cursors.redeliver(name, offsets, cursor.movedMs());
+            return null;
+        });
     }
 
     private static Boundaries readBoundaries(ImageInput in, LogState log) throws IOException, MalformedException {

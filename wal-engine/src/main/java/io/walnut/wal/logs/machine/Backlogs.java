@@ -143,6 +143,17 @@ public final class Backlogs {
         return new Unread(records, appendedMs(log, first), readable);
     }
 
+    /** Returns the backlog of a cursor that is no queue, including the records that it is to get again. */
+    public Unread of(LogInfo log, CursorState cursor) {
+        Unread unread = from(log, cursor.offset());
+        long again = cursor.redeliveries().offsets();
+        if (again == 0) {
+            return unread;
+        }
+        Unread older = from(log, cursor.firstUnfinished()); // none if they have been trimmed meanwhile
+        return new Unread(unread.records() + again, older.records() == 0 ? cursor.movedMs() : older.oldestMs(), true);
+    }
+
     private long appendedMs(LogInfo log, long offset) {
         try {
             List<BatchLocation> batches = state.batches().locate(log.id(), offset, 1);

@@ -2,6 +2,7 @@ package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.HeapUsage.Kind;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
@@ -104,7 +105,7 @@ public record HeapLimit(long bytes) {
 
     /** Like the other overload, but takes a usage that includes commands that are not applied yet. */
     public Optional<Kind> refuses(LogStateMachine state, HeapUsage expected, Command command) {
-        if (newJobs(command) > Math.max(0, freeJobs(expected))) {
+        if (newJobs(state, command) > Math.max(0, freeJobs(expected))) {
             return Optional.of(Kind.JOBS);
         }
         HeapUsage usage = withReserve(expected).plusLogBytes(seriesBytes(state, command));
@@ -114,7 +115,15 @@ public record HeapLimit(long bytes) {
     }
 
     /** Returns the number of unfinished jobs that a command restores. The jobs of a take are limited by {@link #roomForJobs} instead. */
-    public static long newJobs(Command command) {
+    public static long newJobs(LogStateMachine state, Command command) {
+        if (command instanceof Command.Redeliver redeliver) {
+            return redeliver.offsets().entrySet().stream()
+                    .filter(part -> state.queues()
+                            .settings(part.getKey(), redeliver.group())
+                            .isPresent())
+                    .mapToLong(part -> part.getValue().offsets())
+                    .sum();
+        }
         return command instanceof Command.UseQueues use
                 ? use.requests().stream()
                         .mapToLong(request -> request instanceof QueueRequest.Reset reset
@@ -152,6 +161,7 @@ public record HeapLimit(long bytes) {
                         + (newCount - series.count()) * inheritedBytes(state.log(series.logName(0)));
             case Command.ConfigureTopicQueue configure ->
                 newCursors(state, configure.series(), configure.queue()) * QUEUE_BYTES;
+            case Command.Lease lease when lease.wholeTopic() -> partitions(state, lease.logId()) * CURSOR_BYTES;
             case Command.MoveTopicCursor move
             when !move.offsets().isEmpty() -> newCursors(state, move.series(), move.cursor()) * CURSOR_BYTES;
             case Command.ConfigureSeries(LogSeries series, var _, var _) ->
@@ -162,6 +172,13 @@ public record HeapLimit(long bytes) {
                         .count());
             default -> 0;
         };
+    }
+
+    private static long partitions(LogStateMachine state, long logId) {
+        LogState log = state.byId.get(logId);
+        return log == null
+                ? 0
+                : state.topics().of(log.name()).map(KnownTopic::partitions).orElse(0);
     }
 
     private static long inheritedBytes(@Nullable LogState first) {
@@ -221,7 +238,8 @@ public record HeapLimit(long bytes) {
                                     move -> move(state.byId.get(move.logId()), move.cursor(), move.offset()));
                 }
                 case Command.CommitCursor commit -> move(state.log(commit.name()), commit.cursor(), commit.offset());
-                case Command.Lease lease -> lease(lease);
+                case Command.Lease lease -> lease.wholeTopic() ? add(Kind.CURSORS) : lease(lease);
+                case Command.Redeliver _ -> grow(Kind.CURSORS);
                 case Command.UseQueues use -> first(use.requests(), this::queue);
                 case Command.OpenProducer open -> open.remove() ? null : useProducer(open.logId(), open.producerId());
                 case Command.ResolveProducer resolve -> resolve(resolve);

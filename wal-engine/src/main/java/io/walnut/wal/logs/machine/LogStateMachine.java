@@ -279,7 +279,14 @@ public final class LogStateMachine {
                     batches.transaction(lsn, transaction, advanceTime(transaction.timestampMs()));
                 case OpenProducer open -> batches.open(open);
                 case ResolveProducer resolve -> batches.resolve(resolve);
-                case Lease lease -> cursors.lease(lsn, lease);
+                case Lease lease -> {
+                    Result leased = cursors.lease(lsn, lease);
+                    if (lease.wholeTopic() && leased instanceof Result.Leased) {
+                        topicCursors.extendToTopic(Objects.requireNonNull(byId.get(lease.logId())), lease.cursor());
+                    }
+                    yield leased;
+                }
+                case Command.Redeliver redeliver -> new Redeliveries(byId, cursors).apply(redeliver);
                 case Command.UseQueues use -> {
                     // Advance the time, so that a rewind follows if this timestamp came from a clock that was ahead.
                     long _ = advanceTime(use.timestampMs());

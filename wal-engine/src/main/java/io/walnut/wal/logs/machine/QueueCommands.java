@@ -102,6 +102,9 @@ final class QueueCommands {
             if (!log.queues().containsKey(name)) {
                 CursorState cursor = cursor(log, name);
                 create(log, name, configure.settings(), cursor != null ? cursor.offset() : configure.startOffset());
+                if (cursor != null && cursor.redeliveries().size() > 0) {
+                    Redeliveries.add(log, name, Redeliveries.withRecords(log, cursor.redeliveries()), nowMs);
+                }
             }
             return change(log.id, name, nowMs, (_, queue) -> queue.configure(configure.settings()));
         }
@@ -188,12 +191,25 @@ final class QueueCommands {
             before = each;
         }
         for (Settlement each : settlements) {
-            Result _ = change(each.logId(), each.queue(), nowMs, (_, queue) -> queue.settle(each, nowMs));
+            if (each.endsRedelivery()) {
+                Objects.requireNonNull(byId.forChange(each.logId())).withCursors(cursors -> {
+                    cursors.finish(each, nowMs);
+                    return null;
+                });
+            } else {
+                Result _ = change(each.logId(), each.queue(), nowMs, (_, queue) -> queue.settle(each, nowMs));
+            }
         }
         return null;
     }
 
     private @Nullable Result refuse(Settlement settlement, boolean withResults, long nowMs) {
+        if (settlement.endsRedelivery()) {
+            LogState log = byId.forChange(settlement.logId());
+            return log == null
+                    ? missing(settlement.logId(), settlement.queue())
+                    : CursorCommands.refusal(log, log.withCursors(cursors -> cursors.check(settlement)));
+        }
         LogState log = byId.get(settlement.logId());
         JobQueue queue = log == null ? null : log.queues().get(settlement.queue());
         if (log == null || queue == null) {

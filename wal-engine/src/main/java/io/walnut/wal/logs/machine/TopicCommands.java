@@ -426,7 +426,10 @@ final class TopicCommands {
                 state.byId.beforeChange(log);
                 CursorState cursor = log.cursors().get(queue);
                 if (cursor != null && state.version() >= StateVersion.KEPT_TOPIC_CURSORS) {
-                    boolean _ = log.commitCursor(queue, cursor.offset());
+                    log.withCursors(cursors -> {
+                        cursors.endLease(queue);
+                        return null;
+                    });
                 }
                 if (state.queues.configure(new QueueRequest.Configure(log.id, queue, settings, 0), state.timeMs())
                         != null) {

@@ -12,6 +12,7 @@ import io.walnut.wal.logs.state.LogState;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Creates, changes and removes the cursors and queues of a topic, in all partitions or none. Used by the applying thread. */
@@ -114,6 +115,26 @@ final class TopicCursors {
     private static @Nullable QueueSettings settings(LogState log, String queue) {
         JobQueue jobs = log.queues().get(queue);
         return jobs == null ? null : jobs.settings();
+    }
+
+    /** Makes the cursor of a partition one of its topic, if every partition can have it. */
+    void extendToTopic(LogState log, String cursor) {
+        LogState first = topics.firstOf(log);
+        if (first == null || first.topic().cursors().contains(cursor)) {
+            return;
+        }
+        List<LogState> partitions = IntStream.range(0, first.topic().partitions())
+                .mapToObj(number -> Objects.requireNonNull(state.log(LogName.parent(first.name()) + "/" + number)))
+                .toList();
+        partitions.forEach(state.byId::beforeChange);
+        if (partitions.stream()
+                .allMatch(each -> !each.queues().containsKey(cursor)
+                        && each.withCursors(cursors -> cursors.hasRoomFor(cursor, 0)))) {
+            partitions.stream()
+                    .filter(each -> !each.cursors().containsKey(cursor))
+                    .forEach(each -> each.commitCursor(cursor, 0));
+            entries.store(first, first.topic().withCursor(cursor));
+        }
     }
 
     /** Notes that a cursor may have been removed from one log. The other partitions keep it as their own. */

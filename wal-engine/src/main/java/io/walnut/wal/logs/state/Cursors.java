@@ -7,6 +7,7 @@ import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.CursorMove;
 import io.walnut.wal.logs.command.Command.Lease;
+import io.walnut.wal.logs.command.Settlement;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.List;
 import java.util.Map;
@@ -21,7 +22,10 @@ public final class Cursors {
     public static final int MAX = 1_000;
 
     /** The heap that a cursor and its entry in the map take, without its name and owner. */
-    private static final int CURSOR_BYTES = 88;
+    private static final int CURSOR_BYTES = 96;
+
+    /** The most heap that a range of redeliveries takes. */
+    private static final int RANGE_BYTES = 16;
 
     private final TreeMap<String, CursorState> byName = new TreeMap<>();
     private Map<String, JobQueue> queues = Map.of(); // most logs have none
@@ -72,7 +76,7 @@ public final class Cursors {
             queues = new TreeMap<>();
         }
         queues.put(name, queue);
-        put(name, get(name));
+        put(name, get(name).withRedeliveries(OffsetRanges.NONE, get(name).movedMs()));
     }
 
     /** Moves the cursor of a queue to the lowest unfinished offset. */
@@ -130,7 +134,12 @@ public final class Cursors {
     }
 
     private static int heapBytes(String cursor, @Nullable CursorState state) {
-        return state == null ? 0 : CURSOR_BYTES + HeapMeter.stringBytes(cursor) + HeapMeter.stringBytes(state.owner());
+        return state == null
+                ? 0
+                : CURSOR_BYTES
+                        + HeapMeter.stringBytes(cursor)
+                        + HeapMeter.stringBytes(state.owner())
+                        + RANGE_BYTES * state.redeliveries().size();
     }
 
     /**
@@ -145,8 +154,11 @@ public final class Cursors {
     }
 
     void endLeases() {
-        List.copyOf(byName.entrySet())
-                .forEach(cursor -> put(cursor.getKey(), cursor.getValue().leased("", Command.NO_EPOCH, 0)));
+        List.copyOf(byName.keySet()).forEach(this::endLease);
+    }
+
+    public void endLease(String name) {
+        put(name, get(name).leased("", Command.NO_EPOCH, 0));
     }
 
     /** Returns why a cursor cannot be moved, or null if it can. */
@@ -178,8 +190,49 @@ public final class Cursors {
         if (move.offset() == Command.NO_CURSOR) {
             remove(move.cursor());
         } else {
-            put(move.cursor(), get(move.cursor()).moved(move.offset(), nowMs));
+            CursorState moved = get(move.cursor()).moved(move.offset(), nowMs);
+            boolean byOwner = move.leaseEpoch() != Command.NO_EPOCH;
+            put(move.cursor(), byOwner ? moved : moved.withRedeliveries(OffsetRanges.NONE, nowMs));
         }
+    }
+
+    /** Returns the number of records or jobs that wait to be delivered again. */
+    public long waiting(String name) {
+        JobQueue queue = queues.get(name);
+        return queue == null ? get(name).redeliveries().offsets() : queue.waiting();
+    }
+
+    /** Has records delivered again, except those that the cursor or queue has yet to finish anyway. */
+    public void redeliver(String name, OffsetRanges offsets, long nowMs) {
+        JobQueue queue = queues.get(name);
+        if (queue == null) {
+            put(name, get(name).withRedeliveries(get(name).redeliveries().union(offsets), nowMs));
+        } else {
+            queue.redeliver(offsets);
+            follow(name, nowMs);
+        }
+    }
+
+    /** Returns why redelivered records cannot be finished, or null if they can. */
+    public @Nullable Refusal check(Settlement finished) {
+        CursorState cursor = get(finished.queue());
+        if (finished.receipt() != cursor.leaseEpoch() || cursor.owner().isEmpty()) {
+            return lost(finished.queue(), finished.receipt(), cursor);
+        }
+        return cursor.redeliveries().skip(finished.from()) >= finished.to()
+                ? null
+                : new Refusal(
+                        Reason.CURSOR_MOVED,
+                        "cursor '" + finished.queue() + "' does not wait for offset " + finished.from()
+                                + " to be delivered again",
+                        cursor.offset());
+    }
+
+    public void finish(Settlement finished, long nowMs) {
+        CursorState cursor = get(finished.queue());
+        OffsetRanges before = cursor.redeliveries();
+        OffsetRanges rest = before.within(0, finished.from()).union(before.within(finished.to(), Long.MAX_VALUE));
+        put(finished.queue(), cursor.withRedeliveries(rest, nowMs));
     }
 
     /** Returns why a lease cannot be taken, extended or ended, or null if it can. */
@@ -227,6 +280,11 @@ public final class Cursors {
         long bytes = 0;
         for (Map.Entry<String, CursorState> cursor : byName.entrySet()) {
             violations.checkWithin(cursor.getValue().offset(), 0, endOffset, "no cursor is beyond the end of its log");
+            OffsetRanges again = cursor.getValue().redeliveries();
+            violations.check(
+                    again.next(cursor.getValue().offset()) == Long.MAX_VALUE
+                            && (again.size() == 0 || !queues.containsKey(cursor.getKey())),
+                    "redeliveries lie below a cursor that is no queue");
             bytes += heapBytes(cursor.getKey(), cursor.getValue());
         }
         violations.checkWithin(byName.size(), 0, MAX, "a log keeps its limit of cursors");

@@ -102,6 +102,10 @@ public final class JobQueue {
         return locked + waiting;
     }
 
+    long waiting() {
+        return waiting;
+    }
+
     /** Returns whether there is a lock whose expiry time, past or future, matches {@code expiryMs}. */
     public boolean hasLock(LongPredicate expiryMs) {
         return locked > 0
@@ -181,6 +185,23 @@ public final class JobQueue {
         ranges().forEach(this::remove);
         nextOffset = newNextOffset;
         unfinished.forEach(this::add);
+    }
+
+    /** Makes finished jobs new ones again. Each offset must have a record. */
+    void redeliver(OffsetRanges offsets) {
+        OffsetRanges delivered = offsets.within(0, nextOffset);
+        for (int i = 0; i < delivered.size(); i++) {
+            long from = delivered.from(i);
+            for (JobRange unfinished : overlapping(from, delivered.to(i))) {
+                if (from < unfinished.from()) {
+                    add(JobRange.fresh(from, unfinished.from()));
+                }
+                from = unfinished.to();
+            }
+            if (from < delivered.to(i)) {
+                add(JobRange.fresh(from, delivered.to(i)));
+            }
+        }
     }
 
     public boolean hasRequest(long requestId) {
@@ -294,6 +315,7 @@ public final class JobQueue {
             boolean byDefault = given == Settlement.DEFAULT_DURATION;
             switch (settlement.outcome()) {
                 case ACK -> {}
+                case REDELIVERED -> throw new IllegalArgumentException("not a settlement of jobs: " + settlement);
                 case DEAD_LETTER -> totals = totals.plus(0, jobs.size(), 0);
                 case EXTEND ->
                     add(jobs.lockedUntil(

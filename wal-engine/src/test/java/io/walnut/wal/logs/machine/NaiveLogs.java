@@ -205,6 +205,7 @@ final class NaiveLogs {
                     Command.FenceTopic _,
                     Command.ConfigureTopicQueue _,
                     Command.MoveTopicCursor _,
+                    Command.Redeliver _,
                     Command.TrimSeries _,
                     Command.Supersede _,
                     Command.SoftDelete _,
