@@ -105,7 +105,7 @@ test('the page of a group has its dead letters, its lag over time and its comman
     await see(page, '#consumer-rows tr:first-child', 'thumbnails 1 dead letter');
     await page.click('#consumer-rows tr:first-child a');
     await see(page, '#group', "<img src=x onerror=alert('reason')>");
-    await see(page, '#group code', 'walnut group replay thumbnails jobs.dead-letters');
+    await see(page, '#group code', 'walnut group redeliver thumbnails jobs.dead-letters');
     assert.equal(await page.locator('main img').count(), 0);
     await page.goto(url + '#group/packer');
     await page.getByRole('img', {name: /the lag went from 30 to 30/}).waitFor();

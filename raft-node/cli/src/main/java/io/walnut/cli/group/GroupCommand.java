@@ -33,7 +33,7 @@ import picocli.CommandLine.Spec;
         name = "group",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "List, describe, move and delete consumer groups, and replay their dead letters.")
+        description = "List, describe, move and delete consumer groups, and deliver their dead letters again.")
 public final class GroupCommand implements Runnable {
     private static final String GROUP =
             "Name of the group. That of a Kafka group may be given without its prefix kafka/.";
@@ -47,6 +47,7 @@ public final class GroupCommand implements Runnable {
                 .addSubcommand(new Describe(terminal))
                 .addSubcommand(new Seek(terminal))
                 .addSubcommand(new Rm(terminal))
+                .addSubcommand(new GroupRedeliverCommand(terminal))
                 .addSubcommand(new GroupReplayCommand(terminal));
     }
 
@@ -220,7 +221,7 @@ public final class GroupCommand implements Runnable {
                 terminal.print("");
                 for (String log : group.summary().deadLetterLogs()) {
                     String name = group.summary().name();
-                    terminal.print("To replay the dead letters: walnut group replay "
+                    terminal.print("To deliver these records again, once their cause is fixed: walnut group redeliver "
                             + (name.startsWith("-") || log.startsWith("-") ? "-- " : "")
                             + ShellWord.of(name) + " " + log);
                 }

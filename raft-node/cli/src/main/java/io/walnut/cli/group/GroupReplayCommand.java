@@ -1,40 +1,29 @@
 package io.walnut.cli.group;
 
-import com.google.common.base.Ascii;
-import com.google.common.base.Joiner;
 import io.walnut.cli.group.LetterOrigins.BadLetterException;
-import io.walnut.cli.log.Partitions;
-import io.walnut.cli.options.ClientCommand;
 import io.walnut.cli.output.BadInputException;
-import io.walnut.cli.output.Output;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.Appended;
-import io.walnut.client.CursorMove;
 import io.walnut.client.DeadLetter;
 import io.walnut.client.LogAppend;
 import io.walnut.client.LogDetails;
-import io.walnut.client.LogReader;
 import io.walnut.client.PartitionedLog;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.text.DueHeader;
-import io.walnut.text.Printable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 
 /** {@code walnut group replay GROUP LOG}. Each step atomically appends records and moves a cursor past their dead letters. */
 @Command(
@@ -42,30 +31,14 @@ import picocli.CommandLine.Parameters;
         mixinStandardHelpOptions = true,
         description = {
             "Append the dead letters of workers or of a queue again to the logs that they came from.",
-            "The cursor replay/GROUP in the dead-letter log makes sure that each is replayed once."
+            "All readers of those logs get them again; 'walnut group redeliver' avoids that. Each letter is used once."
         })
-final class GroupReplayCommand extends ClientCommand {
-    private static final String CURSOR_PREFIX = "replay/";
-    private static final int STEP_RECORDS = 100;
+final class GroupReplayCommand extends LetterCommand {
     private static final int STEP_BYTES = 256 << 10;
-    private static final int MAX_REASON_LENGTH = 1_000;
-
-    @Parameters(index = "0", paramLabel = "GROUP", description = "Name of the group.")
-    String group;
-
-    @Parameters(index = "1", paramLabel = "LOG", description = "Name of the dead-letter log or topic.")
-    String letters;
 
     @Option(names = "--to", paramLabel = "LOG", description = "Append the records to this log or topic instead.")
     @Nullable
     String to;
-
-    @Option(
-            names = "--log",
-            paramLabel = "LOG",
-            description =
-                    "Accept only letters from this log or topic, even if their records are gone. Can be repeated.")
-    List<String> named = List.of();
 
     @Option(
             names = "--force",
@@ -73,18 +46,6 @@ final class GroupReplayCommand extends ClientCommand {
                     + " the letters that --log would allow.")
     boolean force;
 
-    @Option(
-            names = "--skip",
-            description = "Report and skip the letters that cannot be replayed, instead of stopping at the first one.")
-    boolean skip;
-
-    @Option(names = "--dry-run", description = "Count the letters for each target, and change nothing.")
-    boolean dryRun;
-
-    private final Map<String, Long> targets = new TreeMap<>();
-    private @Nullable String otherGroup;
-    private long replayed;
-    private long skipped;
     private long unchecked;
 
     /**
@@ -105,140 +66,70 @@ final class GroupReplayCommand extends ClientCommand {
     }
 
     GroupReplayCommand(Terminal terminal) {
-        super(terminal);
+        super(terminal, "replay");
     }
 
     @Override
     protected void run(Walnut walnut) throws IOException {
         PartitionedLog target = to == null ? null : walnut.partitioned(to);
-        // A record that fails again becomes a new letter, which this run must leave alone.
-        List<LogDetails> logs =
-                Partitions.orLog(walnut, letters).stream().map(walnut::details).toList();
+        List<LogDetails> logs = letterLogs(walnut);
         if (target != null
                 && logs.stream()
                         .anyMatch(log -> target.logs().contains(log.log().name()))) {
             throw new BadInputException("--to names the dead-letter log itself; expected another log");
         }
-        try {
-            var origins = new LetterOrigins(walnut, group, letters, named);
-            for (LogDetails log : logs) {
-                new LogReplay(walnut, origins, log, target).run();
-            }
-        } catch (WalnutException | BadInputException e) {
-            if (replayed > 0 && !dryRun) {
-                terminal.err()
-                        .println("walnut: " + replayed + " letters were replayed to "
-                                + String.join(", ", targets.keySet())
-                                + " before this error; another run continues after them");
-            }
-            if (e instanceof WalnutException.CursorMoved) {
-                terminal.err().println("walnut: another replay of this group may be running");
-            }
-            throw e;
-        }
-        if (skipped > 0 && !dryRun) {
-            terminal.err()
-                    .println("walnut: to return to skipped letters, move the cursor '" + CURSOR_PREFIX
-                            + Printable.of(group)
-                            + "' back with 'walnut cursor set'; that also repeats the letters after them");
-        }
-        if (replayed == 0 && otherGroup != null) {
-            terminal.err()
-                    .println("walnut: there are no new letters of '" + Printable.of(group) + "', but some of '"
-                            + Printable.of(otherGroup) + "'");
-        }
-        if (replayed == 0 && skipped == 0 && otherGroup == null) {
-            terminal.err()
-                    .println("walnut: there are no new letters; the cursor 'replay/" + Printable.of(group)
-                            + "' marks how far earlier runs have got");
-        }
+        var origins = new LetterOrigins(walnut, group, letters, named);
+        run(logs.stream()
+                .map(log -> new LogReplay(walnut, origins, log, target))
+                .toList());
         if (unchecked > 0) {
-            terminal.err()
-                    .println(
-                            "walnut: letters that could not be compared with their records, which are gone or not readable: "
-                                    + unchecked);
+            warn("letters that could not be compared with their records, which are gone or not readable: " + unchecked);
         }
-        Map<String, @Nullable Object> fields = new LinkedHashMap<>();
-        fields.put(dryRun ? "to_replay" : "replayed", replayed);
-        fields.put("skipped", skipped);
-        fields.put(
-                "targets",
-                client.output == Output.TABLE
-                        ? Joiner.on(", ").withKeyValueSeparator("=").join(targets)
-                        : targets);
-        client.output.print(terminal, fields);
+    }
+
+    @Override
+    @Nullable
+    String advice() {
+        return force
+                ? null
+                : (to == null ? "replay into another log with --to, or " : "")
+                        + "add --skip to pass over such letters for good";
     }
 
     private void requireHarmless(LogDetails source) throws BadInputException {
-        String advice = "; replay them into another log with --to, or add --force";
+        String advice = "replay them into another log with --to, or add --force";
         String name = source.log().name();
         if (source.settings().compactByKey()) {
             throw new BadInputException(
-                    "log '" + name + "' is compacted by key, so the old records would replace newer ones" + advice);
+                    "log '" + name + "' is compacted by key, so the old records would replace newer ones; " + advice);
         }
         Optional<String> other = source.cursors().keySet().stream()
                 .filter(cursor -> !cursor.equals(group) && !cursor.startsWith(CURSOR_PREFIX))
                 .findFirst();
         if (other.isPresent()) {
             throw new BadInputException("group '" + other.get() + "' also reads log '" + name
-                    + "', and would get the records a second time" + advice);
+                    + "', and would get the records a second time; use 'walnut group redeliver', " + advice);
         }
     }
 
-    /** The replay of one dead-letter log, or of one partition. */
-    private final class LogReplay {
-        private final Walnut walnut;
+    private final class LogReplay extends Pass {
         private final LetterOrigins origins;
-        private final LogDetails log;
-        private final String name;
         private final @Nullable PartitionedLog target;
         private final boolean compactedTarget;
         private final Map<String, Boolean> keepsHistory = new HashMap<>();
         private final List<Original> pending = new ArrayList<>();
         private long pendingBytes;
-        private long position;
 
         LogReplay(Walnut walnut, LetterOrigins origins, LogDetails log, @Nullable PartitionedLog target) {
-            this.walnut = walnut;
+            super(walnut, log);
             this.origins = origins;
-            this.log = log;
-            this.name = log.log().name();
             this.target = target;
             this.compactedTarget = target != null
                     && walnut.details(target.logs().getFirst()).settings().compactByKey();
-            this.position = log.cursors().getOrDefault(CURSOR_PREFIX + group, 0L);
         }
 
-        void run() throws IOException {
-            try (LogReader reader =
-                    walnut.read(name, Math.max(position, log.log().startOffset()))) {
-                for (StoredRecord letter; (letter = reader.next()) != null && letter.offset() < log.stableOffset(); ) {
-                    try {
-                        add(letter);
-                    } catch (BadLetterException e) {
-                        flush(letter.offset());
-                        skip(letter.offset(), e);
-                    }
-                }
-            }
-            flush(log.stableOffset());
-            if (skipped > 0 && position < log.stableOffset()) {
-                append(List.of(), log.stableOffset());
-            }
-        }
-
-        private void add(StoredRecord stored) throws IOException, BadLetterException {
-            DeadLetter letter;
-            try {
-                letter = DeadLetter.of(stored);
-            } catch (IllegalArgumentException e) {
-                throw new BadLetterException(
-                        "it is not a dead letter, because it lacks their headers; check the name of the log");
-            }
-            if (!letter.group().equals(group)) {
-                otherGroup = shortened(letter.group());
-                return;
-            }
+        @Override
+        void add(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException {
             Original original = original(letter, stored);
             requireNoRepeatInHistory(original);
             requireValidDueTime(original.record);
@@ -260,7 +151,7 @@ final class GroupReplayCommand extends ClientCommand {
                 throw new BadLetterException(
                         "log '" + original.target
                                 + "' keeps the history of its keys, which would then have the record twice",
-                        "replay into another log with --to, or pass over such letters with --skip");
+                        "use 'walnut group redeliver', replay into another log with --to, or pass over such letters with --skip");
             }
         }
 
@@ -292,8 +183,8 @@ final class GroupReplayCommand extends ClientCommand {
             return new Original(stored.offset(), letter.log(), record, letter.log(), source.offset());
         }
 
-        /** Replays the pending records, whose letters are all below {@code next}. */
-        private void flush(long next) throws IOException {
+        @Override
+        void flush(long next) throws IOException {
             List<Original> records = List.copyOf(pending);
             pending.clear();
             pendingBytes = 0;
@@ -325,7 +216,7 @@ final class GroupReplayCommand extends ClientCommand {
                                             move(next))) {
                         throw e;
                     }
-                    advance(1, appends, next);
+                    advance(next, 1, sizes(appends));
                 }
             } catch (WalnutException.RecordTooLarge | WalnutException.OffsetTrimmed e) {
                 skip(original.letterOffset, e);
@@ -337,7 +228,7 @@ final class GroupReplayCommand extends ClientCommand {
             if (!dryRun) {
                 List<Appended> _ = walnut.appendAll(appends, move(next));
             }
-            advance(records.size(), appends, next);
+            advance(next, records.size(), sizes(appends));
         }
 
         private List<LogAppend> split(List<Original> records) {
@@ -352,32 +243,11 @@ final class GroupReplayCommand extends ClientCommand {
                     .map(each -> LogAppend.to(each.getKey(), each.getValue().toArray(Record[]::new)))
                     .toList();
         }
+    }
 
-        private CursorMove move(long next) {
-            return CursorMove.of(log.log(), CURSOR_PREFIX + group, position, next);
-        }
-
-        private void advance(int count, List<LogAppend> appends, long next) {
-            position = next;
-            replayed += count;
-            appends.forEach(
-                    each -> targets.merge(each.log(), (long) each.records().size(), Long::sum));
-        }
-
-        private void skip(long offset, Exception reason) throws BadInputException {
-            String letter = "the letter at offset " + offset + " of '" + name + "': "
-                    + Printable.of(shortened(String.valueOf(reason.getMessage())));
-            if (!skip && reason instanceof BadLetterException bad && bad.remedy != null) {
-                throw new BadInputException("cannot replay " + letter + "; " + bad.remedy);
-            }
-            if (!skip && !force) {
-                throw new BadInputException("cannot replay " + letter + "; "
-                        + (target == null ? "replay into another log with --to, or " : "")
-                        + "add --skip to pass over such letters for good");
-            }
-            terminal.err().println("walnut: " + (dryRun ? "would skip " : "skipping ") + letter);
-            skipped++;
-        }
+    private static Map<String, Integer> sizes(List<LogAppend> appends) {
+        return appends.stream()
+                .collect(Collectors.toMap(LogAppend::log, each -> each.records().size(), Integer::sum));
     }
 
     /** The cluster would refuse the record. */
@@ -394,9 +264,5 @@ final class GroupReplayCommand extends ClientCommand {
 
     private static String withoutPartition(String log) {
         return log.replaceFirst("/[0-9]+$", "");
-    }
-
-    private static String shortened(String text) {
-        return Ascii.truncate(text, MAX_REASON_LENGTH, "...");
     }
 }

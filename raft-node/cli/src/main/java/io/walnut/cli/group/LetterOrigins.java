@@ -36,7 +36,7 @@ final class LetterOrigins {
     private final boolean unrestricted;
     private final Map<String, LogDetails> confirmed = new HashMap<>();
 
-    /** Says why one letter cannot be replayed. The message may quote the letter. */
+    /** Says why one letter cannot be used. The message may quote the letter. */
     static final class BadLetterException extends Exception {
         private static final long serialVersionUID = 1L;
 

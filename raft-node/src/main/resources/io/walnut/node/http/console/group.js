@@ -70,7 +70,7 @@ function problems(group) {
     hasMembers && group.alive_members === 0 && `No member is running${group.lag > 0 ? `, and the oldest record has waited for ${span(oldest)}` : ''}. Start the consumer.`,
     ...(group.failures ?? []).slice(0, FAILURES).map(failure => visible(`${place(failure)}: ${failure.error || 'you may not read the error'}`)),
     group.queue?.paused && 'The queue is paused.',
-    group.letters_to_replay > 0 && `${count(group.letters_to_replay, 'dead letter has', 'dead letters have')} not been replayed.`,
+    group.letters_to_replay > 0 && `${count(group.letters_to_replay, 'dead letter has', 'dead letters have')} not been delivered again.`,
     group.queue?.retrying > 0 && `${count(group.queue.retrying, 'job has', 'jobs have')} failed, and will be tried again.`,
     group.queue?.dead_pending > 0 && `${count(group.queue.dead_pending, 'dead letter is', 'dead letters are')} not written yet.`,
   ].filter(Boolean);
@@ -120,7 +120,7 @@ function commands(group) {
   const name = quoted(group.name);
   const verb = group.queue?.paused ? 'resume' : 'pause';
   return card('Commands', null, table([['To', ([purpose]) => purpose], ['Run', ([, command]) => h('code', {class: 'data'}, visible(command))]], [
-    ...group.dead_letter_logs.map(log => ['replay the dead letters, once their cause is fixed', `walnut group replay ${name} ${quoted(log)}`]),
+    ...group.dead_letter_logs.map(log => ['deliver the dead letters again, once their cause is fixed', `walnut group redeliver ${name} ${quoted(log)}`]),
     ...(group.queue ? group.topics.slice(0, 3) : []).map(topic => [`${verb} the queue`, `walnut queue ${verb} ${quoted(topic)} ${name}`]),
     ['see what a move to an hour ago would do; without --dry-run, it moves a stopped group', `walnut group seek ${name} 1h --dry-run`],
   ]));

@@ -1,0 +1,106 @@
+package io.walnut.cli.group;
+
+import io.walnut.cli.group.LetterOrigins.BadLetterException;
+import io.walnut.cli.output.Terminal;
+import io.walnut.client.ConsumerGroups;
+import io.walnut.client.DeadLetter;
+import io.walnut.client.LogDetails;
+import io.walnut.client.LogInfo;
+import io.walnut.client.StoredRecord;
+import io.walnut.client.Walnut;
+import io.walnut.text.ShellWord;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+
+/** {@code walnut group redeliver GROUP LOG}. */
+@Command(
+        name = "redeliver",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Deliver the records of dead letters again to the workers or the queue that gave them up.",
+            "No log changes, and no other group gets them. Each letter is used once."
+        })
+final class GroupRedeliverCommand extends LetterCommand {
+    GroupRedeliverCommand(Terminal terminal) {
+        super(terminal, "redeliver");
+    }
+
+    @Override
+    protected void run(Walnut walnut) throws IOException {
+        List<LogDetails> logs = letterLogs(walnut);
+        var origins = new LetterOrigins(walnut, group, letters, named);
+        boolean isQueue = walnut.groups().describe(group).summary().kind() == ConsumerGroups.Kind.QUEUE;
+        run(logs.stream()
+                .map(log -> new Redelivery(walnut, origins, log, isQueue))
+                .toList());
+    }
+
+    @Override
+    String advice() {
+        return "add --skip to pass over such letters for good";
+    }
+
+    private final class Redelivery extends Pass {
+        private final LetterOrigins origins;
+        private final boolean isQueue;
+        private final Map<LogInfo, List<Long>> offsets = new HashMap<>();
+        private int count;
+
+        Redelivery(Walnut walnut, LetterOrigins origins, LogDetails log, boolean isQueue) {
+            super(walnut, log);
+            this.origins = origins;
+            this.isQueue = isQueue;
+        }
+
+        @Override
+        void add(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException {
+            origins.requireNamed(letter);
+            LogDetails origin = origins.log(letter);
+            if (origin.settings().compactByKey() && !isQueue) {
+                throw new BadLetterException(
+                        "log '" + letter.log()
+                                + "' is compacted by key, so the workers would get an old value after the newer ones",
+                        "stop them, let them read again from there with 'walnut group seek " + ShellWord.of(group) + " "
+                                + letter.offset() + " --log " + letter.log()
+                                + "', and pass over the letters with --skip");
+            }
+            // A record that is younger than its letter belongs to a later log of the name.
+            if (origins.record(letter, stored)
+                    .filter(record -> !record.timestamp().isAfter(stored.timestamp()))
+                    .isEmpty()) {
+                throw new BadLetterException(
+                        "its record in log '" + letter.log() + "' is gone, or you may not read it",
+                        "append the letter's copy with 'walnut group replay', or pass over such letters with --skip");
+            }
+            if (count == STEP_RECORDS) {
+                flush(stored.offset());
+            }
+            offsets.computeIfAbsent(origin.log(), _ -> new ArrayList<>()).add(letter.offset());
+            count++;
+        }
+
+        @Override
+        void flush(long next) {
+            if (count == 0) {
+                return;
+            }
+            if (!dryRun) {
+                walnut.groups().redeliver(group, offsets, move(next));
+            }
+            advance(
+                    next,
+                    count,
+                    offsets.entrySet().stream()
+                            .collect(Collectors.toMap(
+                                    each -> each.getKey().name(),
+                                    each -> each.getValue().size())));
+            offsets.clear();
+            count = 0;
+        }
+    }
+}

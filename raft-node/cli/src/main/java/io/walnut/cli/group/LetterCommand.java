@@ -1,0 +1,200 @@
+package io.walnut.cli.group;
+
+import com.google.common.base.Ascii;
+import com.google.common.base.Joiner;
+import io.walnut.cli.group.LetterOrigins.BadLetterException;
+import io.walnut.cli.log.Partitions;
+import io.walnut.cli.options.ClientCommand;
+import io.walnut.cli.output.BadInputException;
+import io.walnut.cli.output.Output;
+import io.walnut.cli.output.Terminal;
+import io.walnut.client.Appended;
+import io.walnut.client.CursorMove;
+import io.walnut.client.DeadLetter;
+import io.walnut.client.LogDetails;
+import io.walnut.client.LogReader;
+import io.walnut.client.StoredRecord;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.text.Printable;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * A command that goes through the new dead letters of a group. Each step takes effect together with a move of the cursor {@code replay/GROUP}
+ * past its letters, so no letter is used twice, whichever of these commands runs.
+ */
+abstract class LetterCommand extends ClientCommand {
+    static final String CURSOR_PREFIX = "replay/";
+    static final int STEP_RECORDS = 100;
+    private static final int MAX_REASON_LENGTH = 1_000;
+
+    @Parameters(index = "0", paramLabel = "GROUP", description = "Name of the group.")
+    String group;
+
+    @Parameters(index = "1", paramLabel = "LOG", description = "Name of the dead-letter log or topic.")
+    String letters;
+
+    @Option(
+            names = "--log",
+            paramLabel = "LOG",
+            description = "Accept only letters from this log or topic, and trust them. Can be repeated.")
+    List<String> named = List.of();
+
+    @Option(
+            names = "--skip",
+            description = "Report and skip the letters that are refused, instead of stopping at the first one.")
+    boolean skip;
+
+    @Option(names = "--dry-run", description = "Count the letters for each log, and change nothing.")
+    boolean dryRun;
+
+    private final String verb;
+    private final Map<String, Long> targets = new TreeMap<>();
+    private @Nullable String otherGroup;
+    private long done;
+    private long skipped;
+
+    /** @param verb the name of the command, whose past tense ends with "ed" */
+    LetterCommand(Terminal terminal, String verb) {
+        super(terminal);
+        this.verb = verb;
+    }
+
+    /** Returns the dead-letter logs as they are now. A record that fails again becomes a new letter, which this run must leave alone. */
+    final List<LogDetails> letterLogs(Walnut walnut) {
+        return Partitions.orLog(walnut, letters).stream().map(walnut::details).toList();
+    }
+
+    /** Runs the passes, and prints what they have done. */
+    final void run(List<? extends Pass> passes) throws IOException {
+        try {
+            for (Pass pass : passes) {
+                pass.run();
+            }
+        } catch (WalnutException | BadInputException e) {
+            if (done > 0 && !dryRun) {
+                warn(done + " letters were " + verb + "ed to " + String.join(", ", targets.keySet())
+                        + " before this error; another run continues after them");
+            }
+            if (e instanceof WalnutException.CursorMoved) {
+                warn("another replay or redelivery of this group may be running");
+            }
+            throw e;
+        }
+        String cursor = CURSOR_PREFIX + Printable.of(group);
+        if (skipped > 0 && !dryRun) {
+            warn("to return to skipped letters, move the cursor '" + cursor
+                    + "' back with 'walnut cursor set'; that also repeats the letters after them");
+        }
+        if (done == 0 && otherGroup != null) {
+            warn("there are no new letters of '" + Printable.of(group) + "', but some of '" + Printable.of(otherGroup)
+                    + "'");
+        }
+        if (done == 0 && skipped == 0 && otherGroup == null) {
+            warn("there are no new letters; the cursor '" + cursor + "' marks how far earlier runs have got");
+        }
+        Map<String, @Nullable Object> fields = new LinkedHashMap<>();
+        fields.put(dryRun ? "to_" + verb : verb + "ed", done);
+        fields.put("skipped", skipped);
+        fields.put(
+                "targets",
+                client.output == Output.TABLE
+                        ? Joiner.on(", ").withKeyValueSeparator("=").join(targets)
+                        : targets);
+        client.output.print(terminal, fields);
+    }
+
+    final void warn(String text) {
+        terminal.err().println("walnut: " + text);
+    }
+
+    /** Returns what to do about a refused letter that has no remedy of its own, or null if the command is to skip it. */
+    abstract @Nullable String advice();
+
+    /** The work on one dead-letter log, or on one partition. */
+    abstract class Pass {
+        final Walnut walnut;
+        final String name;
+        private final LogDetails log;
+        private long position;
+
+        Pass(Walnut walnut, LogDetails log) {
+            this.walnut = walnut;
+            this.log = log;
+            this.name = log.log().name();
+            this.position = log.cursors().getOrDefault(CURSOR_PREFIX + group, 0L);
+        }
+
+        /** Checks a letter of the group, and adds it to the next step. */
+        abstract void add(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException;
+
+        /** Takes the step for the added letters, which are all below {@code next}. Does nothing if there are none. */
+        abstract void flush(long next) throws IOException;
+
+        private void run() throws IOException {
+            try (LogReader reader =
+                    walnut.read(name, Math.max(position, log.log().startOffset()))) {
+                for (StoredRecord letter; (letter = reader.next()) != null && letter.offset() < log.stableOffset(); ) {
+                    try {
+                        add(letter);
+                    } catch (BadLetterException e) {
+                        flush(letter.offset());
+                        skip(letter.offset(), e);
+                    }
+                }
+            }
+            flush(log.stableOffset());
+            if (skipped > 0 && position < log.stableOffset() && !dryRun) {
+                List<Appended> _ = walnut.appendAll(List.of(), move(log.stableOffset()));
+            }
+        }
+
+        private void add(StoredRecord stored) throws IOException, BadLetterException {
+            DeadLetter letter;
+            try {
+                letter = DeadLetter.of(stored);
+            } catch (IllegalArgumentException e) {
+                throw new BadLetterException(
+                        "it is not a dead letter, because it lacks their headers; check the name of the log");
+            }
+            if (letter.group().equals(group)) {
+                add(letter, stored);
+            } else {
+                otherGroup = shortened(letter.group());
+            }
+        }
+
+        final CursorMove move(long next) {
+            return CursorMove.of(log.log(), CURSOR_PREFIX + group, position, next);
+        }
+
+        /** Notes a step that has moved the cursor. */
+        final void advance(long next, int count, Map<String, Integer> recordsByLog) {
+            position = next;
+            done += count;
+            recordsByLog.forEach((target, records) -> targets.merge(target, (long) records, Long::sum));
+        }
+
+        final void skip(long offset, Exception reason) throws BadInputException {
+            String letter = "the letter at offset " + offset + " of '" + name + "': "
+                    + Printable.of(shortened(String.valueOf(reason.getMessage())));
+            String advice = reason instanceof BadLetterException bad && bad.remedy != null ? bad.remedy : advice();
+            if (!skip && advice != null) {
+                throw new BadInputException("cannot " + verb + " " + letter + "; " + advice);
+            }
+            warn((dryRun ? "would skip " : "skipping ") + letter);
+            skipped++;
+        }
+    }
+
+    private static String shortened(String text) {
+        return Ascii.truncate(text, MAX_REASON_LENGTH, "...");
+    }
+}

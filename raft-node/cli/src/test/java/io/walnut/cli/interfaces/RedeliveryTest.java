@@ -1,0 +1,277 @@
+package io.walnut.cli.interfaces;
+
+import static io.walnut.testing.Await.await;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.client.ConsumerGroups;
+import io.walnut.client.CursorMove;
+import io.walnut.client.DeadLetter;
+import io.walnut.client.Job;
+import io.walnut.client.JobQueue;
+import io.walnut.client.LogAppend;
+import io.walnut.client.LogReader;
+import io.walnut.client.LogSettings;
+import io.walnut.client.QueueSettings;
+import io.walnut.client.Record;
+import io.walnut.client.StoredRecord;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.client.Worker;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** {@code group redeliver} gives a failed record back to its group, once, and changes no log. Each group has the name of its log. */
+@Tag("full")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class RedeliveryTest {
+    private static final Duration LEASE = Duration.ofSeconds(3);
+
+    private AllPorts ports;
+    private Walnut walnut;
+
+    @BeforeAll
+    void start(@TempDir Path directory) throws Exception {
+        ports = new AllPorts(directory, 1);
+        walnut = ports.java;
+    }
+
+    @AfterAll
+    void stop() {
+        ports.close();
+    }
+
+    private void create(String name, LogSettings settings, String... values) {
+        walnut.createLog(name, settings);
+        walnut.append(name, Stream.of(values).map(RedeliveryTest::record).toArray(Record[]::new));
+    }
+
+    private static Record record(String value) {
+        return Record.of("key".getBytes(UTF_8), value.getBytes(UTF_8));
+    }
+
+    private static String text(StoredRecord record) {
+        return new String(record.value(), UTF_8);
+    }
+
+    private List<StoredRecord> records(String log) {
+        List<StoredRecord> records = new ArrayList<>();
+        try (LogReader reader = walnut.read(log, 0)) {
+            reader.forEach(records::add);
+        }
+        return records;
+    }
+
+    private List<String> values(String log) {
+        return records(log).stream().map(RedeliveryTest::text).toList();
+    }
+
+    private Worker.Builder worker(String name) {
+        return walnut.worker(name, name).lease(LEASE).onFailure((_, _) -> {});
+    }
+
+    private ConsumerGroups.Summary group(String name) {
+        return walnut.groups().describe(name).summary();
+    }
+
+    /** Makes every record of a log a letter in {@code NAME.dead}. */
+    private void failAll(String name) {
+        walnut.createLogIfAbsent(name + ".dead");
+        try (Worker _ = worker(name).deadLetters(name + ".dead", 1).startForEach((_, _) -> {
+            throw new IOException("a bug");
+        })) {
+            await(() -> walnut.describe(name + ".dead").endOffset()
+                    == walnut.describe(name).endOffset());
+        }
+    }
+
+    private static String redeliver(String name) {
+        return "group redeliver " + name + " " + name + ".dead";
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"open", "sealed"})
+    void aRunningWorkerGetsTheRecordOnceAndNothingElseChanges(String name) throws Exception {
+        create(name, LogSettings.KEEP_ALL.withIndexKeys(true), "first", "poison", "last");
+        if (name.equals("sealed")) {
+            walnut.seal(name);
+        }
+        walnut.createLog(name + ".out");
+        walnut.createLog(name + ".dead");
+        walnut.commitCursor(name, "other", 3);
+        var fixed = new AtomicBoolean();
+        try (Worker _ = worker(name).deadLetters(name + ".dead", 1).start((_, records) -> {
+            if (!fixed.get() && records.stream().anyMatch(each -> text(each).equals("poison"))) {
+                throw new IOException("a bug");
+            }
+            return records.stream()
+                    .map(each -> LogAppend.to(name + ".out", record(each.offset() + text(each))))
+                    .toList();
+        })) {
+            await(() -> values(name + ".out").size() == 2);
+            assertThat(ports.cli("", "group describe " + name)).contains("walnut " + redeliver(name));
+
+            assertThat(ports.cli(redeliver(name)).path("redelivered").asInt()).isOne();
+            await(() -> walnut.describe(name + ".dead").endOffset() == 2);
+            assertThat(records(name + ".dead")).map(DeadLetter::of).allMatch(letter -> letter.offset() == 1);
+
+            fixed.set(true);
+            assertThat(ports.cli(redeliver(name) + " --dry-run")
+                            .path("to_redeliver")
+                            .asInt())
+                    .isOne();
+            assertThat(group(name).lag()).isZero();
+            assertThat(ports.cli(redeliver(name)).at("/targets/" + name).asInt())
+                    .isOne();
+            await(() -> group(name).state().equals("up-to-date"));
+            assertThat(ports.cli(redeliver(name)).path("redelivered").asInt()).isZero();
+        }
+        assertThat(values(name + ".out")).containsExactly("0first", "2last", "1poison");
+        assertThat(values(name)).containsExactly("first", "poison", "last");
+        assertThat(walnut.details(name).cursors()).isEqualTo(Map.of(name, 3L, "other", 3L));
+    }
+
+    @Test
+    void stoppedWorkersShowTheLagAndBeginWithTheRedeliveries() throws Exception {
+        int count = 1_100; // more than one answer to a lease holds
+        create(
+                "many",
+                LogSettings.KEEP_ALL,
+                Stream.generate(() -> "x").limit(count).toArray(String[]::new));
+        walnut.commitCursor("many", "many", count);
+        walnut.createLog("many.dead");
+        walnut.append("many.dead", record("a"), record("b"));
+        var log = walnut.describe("many");
+        for (int half = 0; half < 2; half++) {
+            List<Long> offsets =
+                    LongStream.range(0, count / 2).map(i -> 2 * i).boxed().toList();
+            long shift = half;
+            walnut.groups()
+                    .redeliver(
+                            "many",
+                            Map.of(
+                                    log,
+                                    offsets.stream()
+                                            .map(offset -> offset + shift)
+                                            .toList()),
+                            CursorMove.of("many.dead", "replay/many", half, half + 1));
+        }
+        walnut.append("many", record("new"));
+        assertThat(group("many").lag()).isEqualTo(count + 1);
+
+        List<Long> seen = new CopyOnWriteArrayList<>();
+        try (Worker _ = walnut.worker("many", "many").startForEach((_, record) -> {
+            seen.add(record.offset());
+            return List.of();
+        })) {
+            await(() -> group("many").lag() == 0);
+        }
+        assertThat(seen).isEqualTo(LongStream.rangeClosed(0, count).boxed().toList());
+    }
+
+    @Test
+    void aRedeliveredRecordThatBlocksItsLogIsShownAndASeekCancelsIt() throws Exception {
+        create("blocks", LogSettings.KEEP_ALL, "poison");
+        failAll("blocks");
+        ports.cli(redeliver("blocks"));
+        try (Worker _ = worker("blocks").startForEach((_, _) -> {
+            throw new IOException("still a bug");
+        })) {
+            await(() -> !walnut.groups().describe("blocks").failures().isEmpty());
+        }
+        assertThat(walnut.groups().describe("blocks").failures())
+                .singleElement()
+                .matches(failure -> failure.offset() == 0 && failure.error().contains("still a bug"));
+
+        ports.cli("", "group seek blocks end");
+        assertThat(group("blocks").lag()).isZero();
+        assertThat(walnut.groups().describe("blocks").failures()).isEmpty();
+    }
+
+    @Test
+    void aWorkerReportsARecordThatIsTrimmedWhileItWaits() throws Exception {
+        create("late", LogSettings.KEEP_ALL, "gone", "kept");
+        failAll("late");
+        ports.cli(redeliver("late"));
+        walnut.trim("late", 1);
+        List<Object> seen = new CopyOnWriteArrayList<>();
+        try (Worker _ = worker("late")
+                .onFailure((_, e) -> seen.add(e.getClass()))
+                .startForEach((_, record) -> {
+                    seen.add(text(record));
+                    return List.of();
+                })) {
+            await(() -> group("late").lag() == 0);
+        }
+        assertThat(seen).containsExactly(WalnutException.OffsetTrimmed.class, "kept");
+    }
+
+    @Test
+    void aQueueGetsTheJobWithAllItsAttempts() throws Exception {
+        create("jobs", LogSettings.KEEP_ALL, "poison", "good");
+        JobQueue queue = walnut.queue("jobs", "jobs");
+        queue.create(QueueSettings.DEFAULTS.withDeadLetterLog("jobs.dead"));
+        List<Job> jobs = queue.take(2, LEASE);
+        queue.reject(List.of(jobs.get(0).receipt()), "a bug");
+        queue.ack(jobs.get(1));
+        await(() -> walnut.describe("jobs.dead").endOffset() == 1);
+
+        assertThat(ports.cli(redeliver("jobs")).path("redelivered").asInt()).isOne();
+        assertThat(queue.take(10, LEASE))
+                .singleElement()
+                .matches(job -> job.record().offset() == 0 && job.attempt() == 1);
+        assertThat(values("jobs")).containsExactly("poison", "good");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"trimmed", "replaced", "compacted"})
+    void aRecordThatCannotComeBackIsRefused(String name) throws Exception {
+        create(name, LogSettings.KEEP_ALL.withCompactByKey(name.equals("compacted")), "poison");
+        failAll(name);
+        if (name.equals("trimmed")) {
+            walnut.trim(name, 1);
+        } else if (name.equals("replaced")) {
+            var written = records(name + ".dead").getFirst().timestamp();
+            walnut.delete(name);
+            await(() -> Instant.now().isAfter(written.plusMillis(1)));
+            create(name, LogSettings.KEEP_ALL, "poison");
+            walnut.commitCursor(name, name, 1);
+        }
+        AllPorts.Run refused = ports.run("", redeliver(name));
+        assertThat(refused.code()).isNotZero();
+        assertThat(refused.err())
+                .contains(name.equals("compacted") ? "walnut group seek compacted 0 --log compacted" : "is gone");
+        if (!name.equals("replaced")) {
+            assertThatThrownBy(() -> walnut.groups()
+                            .redeliver(
+                                    name,
+                                    Map.of(walnut.describe(name), List.of(0L)),
+                                    CursorMove.of(name + ".dead", "replay/" + name, 0, 1)))
+                    .isInstanceOf(WalnutException.Refused.class);
+        }
+        assertThat(group(name).lettersToReplay()).isOne();
+
+        assertThat(ports.cli(redeliver(name) + " --skip").path("skipped").asInt())
+                .isOne();
+        assertThat(group(name).lettersToReplay()).isZero();
+        assertThat(group(name).lag()).isZero();
+    }
+}
