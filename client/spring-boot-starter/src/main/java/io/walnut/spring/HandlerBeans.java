@@ -1,112 +1,183 @@
 package io.walnut.spring;
 
-import java.lang.reflect.Method;
-import java.util.HashMap;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopProxyUtils;
-import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
 import org.springframework.aop.scope.ScopedProxyUtils;
+import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.BeanFactoryAware;
+import org.springframework.beans.factory.FactoryBean;
+import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.core.MethodIntrospector;
-import org.springframework.core.annotation.AnnotatedElementUtils;
-import org.springframework.core.annotation.AnnotationUtils;
+import org.springframework.beans.factory.support.ScopeNotActiveException;
+import org.springframework.core.PriorityOrdered;
 import org.springframework.scheduling.config.TaskManagementConfigUtils;
-import org.springframework.util.ReflectionUtils;
+import org.springframework.util.ClassUtils;
 
 /**
- * Finds the beans that have annotated methods. If a lazy bean is declared with an interface, its class is known only when it is created.
- * Thread-safe.
+ * Finds the annotated methods of the beans. The type of a bean need not show them, so this is the first post-processor, and sees each object
+ * before another one wraps it. Thread-safe.
  */
-final class HandlerBeans implements BeanPostProcessor {
-    /** The scopes that exist only while a web request is served. */
+@SuppressWarnings("NullAway.Init") // Spring calls setBeanFactory first
+final class HandlerBeans implements BeanPostProcessor, BeanFactoryAware, PriorityOrdered {
+    static final String NAME = "walnutHandlerBeans";
+
+    /** The scopes that exist only while a web request is served. A test can have one in the thread that starts the application. */
     private static final Set<String> WEB_SCOPES = Set.of("request", "session", "websocket");
 
-    private final ConfigurableListableBeanFactory beans;
+    private ConfigurableListableBeanFactory beans;
+    private BeanDefinitions definitions;
 
-    /** The annotated methods of the beans that have been created, by the name of the bean. */
-    private final Map<String, Set<Method>> created = new ConcurrentHashMap<>();
-
-    /** Keeps beans that are created again and again from being searched each time. */
-    private final Set<Class<?>> withoutHandlers = ConcurrentHashMap.newKeySet();
+    /** The classes with annotated methods that have been instantiated, by the name of the bean. */
+    private final Map<String, Class<?>> created = new ConcurrentHashMap<>();
 
     private volatile Consumer<String> onCreated = name -> {};
 
-    HandlerBeans(ConfigurableListableBeanFactory beans) {
-        this.beans = beans;
+    /** With a parameter of the constructor, Spring would create factory beans to learn their types before it can inject their fields. */
+    @Override
+    public void setBeanFactory(BeanFactory factory) {
+        beans = (ConfigurableListableBeanFactory) factory;
+        definitions = new BeanDefinitions(beans);
     }
 
     @Override
-    public Object postProcessAfterInitialization(Object bean, String name) {
-        Class<?> type = AopProxyUtils.ultimateTargetClass(bean);
-        if (!withoutHandlers.contains(type) && beans.containsBeanDefinition(name)) {
-            Set<Method> methods = annotated(type);
-            String used = ScopedProxyUtils.isScopedTarget(name) ? ScopedProxyUtils.getOriginalBeanName(name) : name;
-            if (methods.isEmpty()) {
-                withoutHandlers.add(type);
-            } else if (created.putIfAbsent(used, methods) == null) {
+    public int getOrder() {
+        return HIGHEST_PRECEDENCE;
+    }
+
+    @Override
+    public Object postProcessBeforeInitialization(Object bean, String name) {
+        Class<?> type = classOf(bean);
+        // An inner bean has no name in the context, but its outer bean depends on it.
+        if (!AnnotatedMethods.of(type).isEmpty()
+                && (beans.containsLocalBean(name) || beans.getDependentBeans(name).length > 0)) {
+            String original = ScopedProxyUtils.isScopedTarget(name) ? ScopedProxyUtils.getOriginalBeanName(name) : name;
+            String used = bean instanceof FactoryBean ? BeanFactory.FACTORY_BEAN_PREFIX + original : original;
+            if (created.putIfAbsent(used, type) == null) {
                 onCreated.accept(used);
             }
         }
         return bean;
     }
 
-    /** Sets the listener that gets the name of each bean with annotated methods while that bean is created. It must not wait for the bean. */
-    void onCreated(Consumer<String> listener) {
-        onCreated = listener;
-    }
-
-    /** Returns the annotated methods that are known so far, by the name of their bean. */
-    Map<String, Set<Method>> known() {
-        Map<String, Set<Method>> all = new HashMap<>();
-        for (String name : beans.getBeanNamesForType(Object.class, true, false)) {
-            Class<?> type =
-                    ScopedProxyUtils.isScopedTarget(name) ? null : AutoProxyUtils.determineTargetClass(beans, name);
-            Set<Method> methods = type == null ? Set.of() : annotated(type);
-            if (!methods.isEmpty()) {
-                all.put(name, methods);
-            }
-        }
-        created.forEach(all::putIfAbsent);
-        return all;
+    /** The product of a {@link FactoryBean} passes only through here. */
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+        return postProcessBeforeInitialization(bean, name);
     }
 
     /**
-     * Returns the object on which to call a method of a bean.
+     * Creates the beans that have annotated methods, and returns those methods. If an object is a bean both with and without a proxy, the
+     * proxy comes first.
      *
-     * @throws IllegalStateException if the bean has no such object outside a request
+     * @param listener gets the name of each such bean that is created later, during its creation. It must not wait for the bean
+     * @throws IllegalStateException if a bean has no object that a handler could use
      */
-    Object get(String name, Method method) {
-        String target = ScopedProxyUtils.getTargetBeanName(name);
-        boolean proxied = beans.containsBeanDefinition(target);
-        String defined = proxied ? target : name;
-        String scope = beans.containsBeanDefinition(defined)
-                ? String.valueOf(beans.getMergedBeanDefinition(defined).getScope())
-                : "singleton";
-        if (proxied ? WEB_SCOPES.contains(scope) : !scope.equals("singleton")) {
-            throw new IllegalStateException(method.getDeclaringClass().getSimpleName() + "." + method.getName()
-                    + " belongs to a bean with the scope '" + scope
-                    + "'; expected a singleton, so move the method to one");
-        }
-        return beans.getBean(name);
+    List<BeanMethod> findAll(Consumer<String> listener) {
+        Map<String, List<BeanMethod>> found = new TreeMap<>();
+        Runnable addMissing = () -> types().keySet().stream()
+                .filter(name -> obstacle(name) == null)
+                .forEach(name -> found.computeIfAbsent(name, this::find));
+        addMissing.run();
+        new HiddenHandlers(definitions, () -> types().values()).createBeans();
+        onCreated = listener;
+        addMissing.run();
+        List<BeanMethod> methods = found.values().stream()
+                .flatMap(List::stream)
+                .sorted(Comparator.comparing(BeanMethod::isExposed)
+                        .thenComparingInt(BeanMethod::proxies)
+                        .reversed())
+                .toList();
+        types().forEach((name, type) -> {
+            // The target of a proxy can be an inner bean, or a prototype in a pool.
+            if (methods.stream().noneMatch(method -> method.proxies() > 0 && method.owner == type)) {
+                requireUsable(name);
+            }
+        });
+        return methods;
     }
 
-    /** A class from another library may refer to a class that is missing, and is then treated as having no handlers. */
-    private static Set<Method> annotated(Class<?> type) {
-        if (!AnnotationUtils.isCandidateClass(type, List.of(WalnutWorker.class, WalnutQueue.class))) {
-            return Set.of();
+    /** Returns the classes with annotated methods that are known so far, by the name of their bean. */
+    Map<String, Class<?>> types() {
+        Map<String, Class<?>> types = definitions.withHandlers();
+        types.putAll(created);
+        return types;
+    }
+
+    /** Like {@link #findAll}, for one bean. */
+    List<BeanMethod> find(String name) {
+        requireUsable(name);
+        List<Object> layers = layers(name);
+        return Stream.concat(Stream.ofNullable(created.get(name)), Stream.of(classOf(layers.get(layers.size() - 1))))
+                .distinct()
+                .flatMap(owner -> AnnotatedMethods.of(owner).stream()
+                        .map(method -> new BeanMethod(name, layers, owner, definitions.genericType(name), method)))
+                .toList();
+    }
+
+    private void requireUsable(String name) {
+        String obstacle = obstacle(name);
+        if (obstacle != null) {
+            throw refusal(name, obstacle, null);
         }
+    }
+
+    /** Returns what the bean is, if that leaves a handler without an object to call. */
+    private @Nullable String obstacle(String name) {
+        if (!beans.containsLocalBean(name)) {
+            return "an inner bean";
+        }
+        String scope = definitions.scope(name);
+        boolean isUsable = definitions.hasScopedProxy(name)
+                ? !WEB_SCOPES.contains(scope)
+                : scope.equals(BeanDefinition.SCOPE_SINGLETON);
+        return isUsable ? null : "a bean with the scope '" + scope + "'";
+    }
+
+    private IllegalStateException refusal(String name, String obstacle, @Nullable Exception cause) {
+        Class<?> type = created.containsKey(name) ? created.get(name) : definitions.type(name);
+        return new IllegalStateException(
+                AnnotatedMethods.example(type) + " belongs to '" + name + "', which is " + obstacle
+                        + "; expected a singleton of the context, so move the method to one",
+                cause);
+    }
+
+    private List<Object> layers(String name) {
+        List<Object> layers = new ArrayList<>();
+        Object layer = beans.getBean(name);
         try {
-            return MethodIntrospector.selectMethods(type, (ReflectionUtils.MethodFilter)
-                    method -> AnnotatedElementUtils.hasAnnotation(method, WalnutWorker.class)
-                            || AnnotatedElementUtils.hasAnnotation(method, WalnutQueue.class));
-        } catch (IllegalStateException | NoClassDefFoundError e) {
-            return Set.of();
+            while (layer != null) {
+                layers.add(layer);
+                layer = layer instanceof Advised proxy ? targetOf(proxy) : null;
+            }
+        } catch (ScopeNotActiveException e) {
+            throw refusal(name, "a bean with the scope '" + definitions.scope(name) + "' that is not active", e);
+        } catch (Exception e) {
+            throw new IllegalStateException("cannot get the object behind the proxy of the bean '" + name + "'", e);
         }
+        return layers;
+    }
+
+    private static @Nullable Object targetOf(Advised proxy) throws Exception {
+        Object target = proxy.getTargetSource().getTarget();
+        if (target != null && !proxy.getTargetSource().isStatic()) {
+            proxy.getTargetSource().releaseTarget(target);
+        }
+        return target;
+    }
+
+    private static Class<?> classOf(Object bean) {
+        return ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(bean));
     }
 
     /** Returns whether {@code @Async} has an effect in this application. */

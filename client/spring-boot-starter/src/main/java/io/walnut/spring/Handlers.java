@@ -1,14 +1,15 @@
 package io.walnut.spring;
 
 import io.walnut.client.Walnut;
-import java.lang.reflect.Method;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,6 +20,7 @@ import org.springframework.core.annotation.AnnotatedElementUtils;
 /** Runs each annotated method in a thread of its own. They start last, and stop first. Thread-safe. */
 final class Handlers implements SmartLifecycle {
     private static final Logger LOG = LoggerFactory.getLogger(Handlers.class);
+    private static final Duration PAUSE = Duration.ofSeconds(1);
 
     private final boolean enabled;
     private final HandlerBeans beans;
@@ -27,14 +29,18 @@ final class Handlers implements SmartLifecycle {
     private final Attributes attributes;
     private final Values values;
     private final TracePropagation tracing;
-    private final Map<Annotated, Handler> handlers = new ConcurrentHashMap<>();
+    private final List<Entry> entries = new CopyOnWriteArrayList<>();
 
-    /** Why a method of a bean that was created after the start cannot run. */
+    /** Why a method does not run, if that could not be decided at the start. */
     private final Map<String, String> refused = new ConcurrentHashMap<>();
 
-    private volatile @Nullable Map<Annotated, Thread> threads;
+    private volatile @Nullable Map<Entry, Thread> threads;
 
-    private record Annotated(String bean, Method method) {}
+    /** A context can be stopped and started again. */
+    private boolean hasSearched;
+
+    /** @param overlaps those with earlier entries, which must be ruled out before this handler runs */
+    private record Entry(BeanMethod method, Handler handler, List<Overlap> overlaps) {}
 
     Handlers(
             boolean enabled,
@@ -55,72 +61,86 @@ final class Handlers implements SmartLifecycle {
 
     @Override
     public synchronized void start() {
-        if (enabled) {
+        if (enabled && !hasSearched) {
             // The bean is not ready before its creator has gone on.
-            beans.onCreated(bean -> new Thread(() -> startLate(bean), "walnut-lazy-bean").start());
-            beans.known().forEach((bean, methods) -> methods.forEach(method -> add(bean, method)));
+            beans.findAll(bean -> new Thread(() -> startLate(bean), "walnut-lazy-bean").start())
+                    .forEach(this::add);
+            hasSearched = true;
+            // Stops at the first that the cluster does not answer. The threads of the handlers then ask again.
+            boolean unused =
+                    entries.stream().flatMap(entry -> entry.overlaps.stream()).allMatch(Overlap::ruleOutAtStart);
         }
         threads = new HashMap<>();
         startMissing();
     }
 
     private void startLate(String bean) {
-        for (Method method : beans.known().getOrDefault(bean, Set.of())) {
-            try {
-                // Without the lock, because the bean's creator may be waiting for it.
-                Object unused = beans.get(bean, method);
-                add(bean, method);
-            } catch (RuntimeException e) {
-                LOG.error("cannot run a method of the bean '{}'", bean, e);
-                refused.put(bean + "." + method.getName(), String.valueOf(e.getMessage()));
-            }
+        try {
+            // Without the lock, because the bean's creator may be waiting for it.
+            beans.find(bean).forEach(this::add);
+        } catch (RuntimeException e) {
+            refuse(bean, e);
         }
         startMissing();
     }
 
-    private synchronized void startMissing() {
-        Map<Annotated, Thread> running = threads;
-        handlers.forEach((annotated, handler) -> {
-            if (running != null && !running.containsKey(annotated)) {
-                var thread = new Thread(() -> run(handler), "walnut-" + handler.name());
-                thread.setDaemon(false); // keeps the application alive if it has no web server
-                running.put(annotated, thread);
-                thread.start();
-            }
-        });
+    private void refuse(String name, RuntimeException reason) {
+        LOG.error("{}: cannot run", name, reason);
+        refused.put(name, String.valueOf(reason.getMessage()));
     }
 
-    private void run(Handler handler) {
+    private synchronized void startMissing() {
+        Map<Entry, Thread> running = threads;
+        for (Entry entry : entries) {
+            if (running != null && !running.containsKey(entry)) {
+                var thread = new Thread(() -> run(entry), "walnut-" + entry.handler.name());
+                thread.setDaemon(false); // keeps the application alive if it has no web server
+                running.put(entry, thread);
+                thread.start();
+            }
+        }
+    }
+
+    private void run(Entry entry) {
+        String name = entry.handler.name();
         try {
             setups.await();
-            handler.run();
+            for (Overlap overlap : entry.overlaps) {
+                while (!overlap.ruleOut()) {
+                    refused.put(
+                            name,
+                            "cannot tell yet whether '" + overlap.part() + "' is a partition of '" + overlap.whole()
+                                    + "'");
+                    Thread.sleep(PAUSE.toMillis());
+                }
+                refused.remove(name);
+            }
+            entry.handler.run();
+        } catch (IllegalStateException e) {
+            refuse(name, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    private synchronized void add(String bean, Method method) {
-        if (handlers.containsKey(new Annotated(bean, method))) {
+    private synchronized void add(BeanMethod method) {
+        if (entries.stream().anyMatch(other -> other.method.isSameAs(method))) {
             return;
         }
-        Handler added = handler(beans.get(bean, method), method);
-        handlers.forEach((annotated, other) -> {
-            // Two beans of one class are like two instances of the application.
-            boolean isTwin = annotated.method.equals(method) && other.name().equals(added.name());
-            if (!isTwin && other.group().equals(added.group()) && other.log().equals(added.log())) {
-                throw new IllegalStateException(
-                        other.name() + " and " + added.name() + " both read '" + added.log() + "' as '" + added.group()
-                                + "', so each record would reach only one of them; give each a group or queue of its own");
-            }
-        });
-        handlers.put(new Annotated(bean, method), added);
+        Handler added = handler(method);
+        List<Overlap> overlaps = entries.stream()
+                .flatMap(other ->
+                        Overlap.between(walnut.getObject(), other.method + " and " + method, other.handler, added)
+                                .stream())
+                .toList();
+        entries.add(new Entry(method, added, overlaps));
     }
 
-    private Handler handler(Object bean, Method declared) {
-        WalnutWorker worker = AnnotatedElementUtils.findMergedAnnotation(declared, WalnutWorker.class);
-        WalnutQueue queue = AnnotatedElementUtils.findMergedAnnotation(declared, WalnutQueue.class);
-        var method = new HandlerMethod(bean, declared, queue != null, values);
-        if ((beans.runsAsync() && method.isAsync) || method.hasAsyncAdvice()) {
+    private Handler handler(BeanMethod source) {
+        WalnutWorker worker = AnnotatedElementUtils.findMergedAnnotation(source.declared, WalnutWorker.class);
+        WalnutQueue queue = AnnotatedElementUtils.findMergedAnnotation(source.declared, WalnutQueue.class);
+        var method = new HandlerMethod(source, queue != null, values);
+        if ((beans.runsAsync() && source.hasAsyncAnnotation()) || source.hasAsyncAdvice()) {
             throw new IllegalStateException(
                     method.name + " is @Async, so its records would count as done before it has run;"
                             + " remove that annotation. A queue runs several calls at once with the attribute concurrency");
@@ -145,7 +165,8 @@ final class Handlers implements SmartLifecycle {
         setups.problem()
                 .ifPresentOrElse(
                         reason -> problems.put("setup", reason),
-                        () -> handlers.values()
+                        () -> entries.stream()
+                                .map(Entry::handler)
                                 .forEach(handler ->
                                         handler.problem().ifPresent(reason -> problems.put(handler.name(), reason))));
         return problems;
@@ -155,7 +176,7 @@ final class Handlers implements SmartLifecycle {
     @Override
     public synchronized void stop() {
         Collection<Thread> running =
-                Objects.requireNonNullElse(threads, Map.<Annotated, Thread>of()).values();
+                Objects.requireNonNullElse(threads, Map.<Entry, Thread>of()).values();
         threads = null;
         running.forEach(Thread::interrupt);
         try {

@@ -6,7 +6,6 @@ import io.micrometer.observation.ObservationRegistry;
 import io.walnut.client.Walnut;
 import java.util.Map;
 import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -50,9 +49,9 @@ public final class WalnutHandlersAutoConfiguration {
         return new Setups(walnut, setups.orderedStream().toList());
     }
 
-    @Bean
-    static HandlerBeans walnutHandlerBeans(ConfigurableListableBeanFactory beans) {
-        return new HandlerBeans(beans);
+    @Bean(HandlerBeans.NAME)
+    static HandlerBeans walnutHandlerBeans() {
+        return new HandlerBeans();
     }
 
     @Bean
@@ -64,15 +63,24 @@ public final class WalnutHandlersAutoConfiguration {
             ObjectProvider<WalnutCodec> codecs,
             ObjectProvider<ObservationRegistry> registries) {
         return new Handlers(
-                Binder.get(environment)
-                        .bind("walnut.handlers.enabled", Boolean.class)
-                        .orElseGet(() -> true),
+                isEnabled(environment),
                 beans,
                 walnut,
                 setups,
                 new Attributes(environment),
                 new Values(codecs.getIfAvailable()),
                 tracing(registries));
+    }
+
+    @Bean
+    RelatedContexts walnutRelatedContexts(HandlerBeans beans, Environment environment) {
+        return new RelatedContexts(isEnabled(environment), beans);
+    }
+
+    private static boolean isEnabled(Environment environment) {
+        return Binder.get(environment)
+                .bind("walnut.handlers.enabled", Boolean.class)
+                .orElseGet(() -> true);
     }
 
     private static TracePropagation tracing(ObjectProvider<ObservationRegistry> registries) {
