@@ -13,6 +13,8 @@ import org.springframework.scheduling.annotation.EnableScheduling;
  * A shop. Any number of instances can run, and each can be killed at any time.
  *
  * <pre>
+ *                          +--> Invoices --> invoices
+ *                          |
  * PUT /orders/ID --+--> orders --> Revenue --> revenue --> GET /revenue
  *                  |       ^
  *                  +--> payments --> Payments, which appends PAID to orders
@@ -32,6 +34,8 @@ public class Application {
         return walnut -> {
             walnut.createLogIfAbsent("orders", LogSettings.KEEP_ALL.withIndexKeys(true));
             walnut.createLogIfAbsent("revenue", LogSettings.KEEP_ALL.withCompactByKey(true));
+            walnut.createLogIfAbsent("invoices");
+            walnut.createLogIfAbsent("approvals", LogSettings.KEEP_ALL.withCompactByKey(true));
             walnut.createLogIfAbsent("customers", LogSettings.KEEP_ALL.withIdempotencyWindow(Duration.ofDays(7)));
             walnut.createLogIfAbsent("payments", LogSettings.KEEP_ALL.withMaxAge(Duration.ofDays(1)));
             walnut.queue("payments", "charge")
