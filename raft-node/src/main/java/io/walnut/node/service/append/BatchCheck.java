@@ -6,19 +6,17 @@ import com.google.protobuf.WireFormat;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
-import io.walnut.text.DueHeader;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.record.BatchWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Checks a batch before it is appended: the checksum must match, every reader must be able to decode the records, and they must
  * be within the limits. The size of a record is that of its key, value and headers without the encoding, which is the size that
- * its writer knows. Copies only the names of headers, and due times. One instance checks one batch at a time.
+ * its writer knows. One instance checks one batch at a time.
  */
 public final class BatchCheck {
     /** The number of headers that describe a dead letter. They do not count towards the limit. */
@@ -43,11 +41,11 @@ public final class BatchCheck {
     private final int maxRecordBytes;
     private final LogPolicy policy;
 
-    /** Whether the limits are those of the configuration, which an operator can raise. Only then are due times checked, so not those of Kafka's clients. */
+    /**
+     * Whether the limits are those of the configuration, which an operator can raise. Only then are due times checked: the Kafka port checks
+     * those of its batches itself, and a record that was stored before must remain copyable.
+     */
     private final boolean configured;
-
-    /** The last due time of the current record, unless that is a dead letter, whose own headers follow those of the failed record. */
-    private @Nullable ByteString due;
 
     // The times of the current batch.
     private long highestMs;
@@ -143,10 +141,12 @@ public final class BatchCheck {
     private int records(ByteBuffer bytes) throws ServiceException {
         int count = 0;
         try {
-            CodedInputStream in = CodedInputStream.newInstance(bytes);
+            ByteBuffer batch = bytes.slice(); // its indexes are the stream's counts of bytes
+            CodedInputStream in = CodedInputStream.newInstance(batch);
+            var due = new DueCheck(batch);
             for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
                 if (WireFormat.getTagFieldNumber(tag) == BATCH_RECORDS) {
-                    record(in, tag, count++);
+                    record(in, tag, count++, batch, due);
                 } else {
                     int _ = skip(in, tag);
                 }
@@ -157,7 +157,8 @@ public final class BatchCheck {
         return count;
     }
 
-    private void record(CodedInputStream in, int tag, int ordinal) throws IOException, ServiceException {
+    private void record(CodedInputStream in, int tag, int ordinal, ByteBuffer batch, DueCheck due)
+            throws IOException, ServiceException {
         int outer = in.pushLimit(lengthOf(in, tag));
         boolean hasKey = false;
         boolean deletes = false;
@@ -165,7 +166,6 @@ public final class BatchCheck {
         int headers = 0;
         long timeMs = BatchWriter.BATCH_TIME;
         long size = 0;
-        due = null;
         for (int field = in.readTag(); field != 0; field = in.readTag()) {
             switch (WireFormat.getTagFieldNumber(field)) {
                 case RECORD_KEY -> {
@@ -178,7 +178,7 @@ public final class BatchCheck {
                 }
                 case RECORD_HEADERS -> {
                     headers++;
-                    size += header(in, lengthOf(in, field));
+                    size += header(in, lengthOf(in, field), batch, due);
                 }
                 case RECORD_TIME_MS -> timeMs = number(in, field);
                 case RECORD_DELETE -> deletes = number(in, field) != 0;
@@ -199,12 +199,9 @@ public final class BatchCheck {
             throw ServiceException.invalid(named(ordinal) + " is a delete "
                     + (hasKey ? "with a value" : "without a key") + "; a delete must have a key and no value");
         }
-        if (due != null) {
-            try {
-                var _ = DueHeader.parse(due.asReadOnlyByteBuffer());
-            } catch (IllegalArgumentException e) {
-                throw ServiceException.invalid("in " + named(ordinal) + ", " + e.getMessage());
-            }
+        String dueProblem = due.endRecord();
+        if (dueProblem != null) {
+            throw ServiceException.invalid("in " + named(ordinal) + ", " + dueProblem);
         }
         if (headers > MAX_HEADERS + (configured ? 0 : LETTER_HEADERS)) {
             throw tooLarge(
@@ -257,41 +254,44 @@ public final class BatchCheck {
         return in.readRawVarint64();
     }
 
-    private long header(CodedInputStream in, int length) throws IOException {
+    private long header(CodedInputStream in, int length, ByteBuffer batch, DueCheck due) throws IOException {
         int outer = in.pushLimit(length);
         long size = 0;
-        String name = "";
-        ByteString value = ByteString.EMPTY;
+        int nameAt = 0;
+        int nameLength = 0;
+        int valueAt = 0;
+        int valueLength = 0;
         for (int field = in.readTag(); field != 0; field = in.readTag()) {
-            int number = WireFormat.getTagFieldNumber(field);
-            if (number == HEADER_NAME) {
-                ByteString bytes = name(in, field);
-                size += bytes.size();
-                name = configured ? bytes.toStringUtf8() : "";
-            } else if (number == HEADER_VALUE && (DueHeader.isNamed(name) || (configured && name.isEmpty()))) {
-                requireLengthDelimited(field);
-                value = in.readBytes();
-                size += value.size();
-            } else {
-                size += number == HEADER_VALUE ? skipBytes(in, field) : skip(in, field);
+            switch (WireFormat.getTagFieldNumber(field)) {
+                case HEADER_NAME -> {
+                    nameLength = skipBytes(in, field);
+                    nameAt = in.getTotalBytesRead() - nameLength;
+                    requireUtf8(batch, nameAt, nameLength);
+                    size += nameLength;
+                }
+                case HEADER_VALUE -> {
+                    valueLength = skipBytes(in, field);
+                    valueAt = in.getTotalBytesRead() - valueLength;
+                    size += valueLength;
+                }
+                default -> size += skip(in, field);
             }
         }
         in.popLimit(outer);
-        if (DueHeader.isNamed(name)) {
-            due = value;
-        } else if (name.startsWith("walnut-dead-letter-")) {
-            due = null;
+        if (configured) {
+            due.header(nameAt, nameLength, valueAt, valueLength);
         }
         return size;
     }
 
-    private static ByteString name(CodedInputStream in, int tag) throws IOException {
-        requireLengthDelimited(tag);
-        ByteString name = in.readBytes();
-        if (!name.isValidUtf8()) {
+    private static void requireUtf8(ByteBuffer batch, int at, int length) throws IOException {
+        int highBits = 0;
+        for (int i = at; i < at + length; i++) {
+            highBits |= batch.get(i);
+        }
+        if (highBits < 0 && !ByteString.copyFrom(batch.slice(at, length)).isValidUtf8()) {
             throw new IOException("the name of a header is not UTF-8");
         }
-        return name;
     }
 
     private static int skipBytes(CodedInputStream in, int tag) throws IOException {

@@ -3,6 +3,7 @@ package io.walnut.node.service.append;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
@@ -15,11 +16,13 @@ import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.Header;
 import io.walnut.protocol.v1.Record;
 import io.walnut.protocol.v1.RecordBatch;
+import io.walnut.text.DueHeader;
 import io.walnut.wal.logs.LogPolicy;
 import java.nio.ByteBuffer;
 import java.util.Collections;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -178,6 +181,70 @@ class BatchCheckTest {
                             .build()))
                     .hasMessageContainingAll("record 1", "must have a key and no value");
         }
+    }
+
+    @Test
+    void onlyAWholeDeadLetterMayHaveAMalformedDueTime() {
+        List<Header> description = Stream.of("log", "offset", "group", "attempts", "error", "complete")
+                .map(field -> header("walnut-dead-letter-" + field, "1"))
+                .toList();
+        List<Header> due = List.of(header("walnut-due", "tomorrow"));
+        Record letter = Record.newBuilder()
+                .addAllHeaders(due)
+                .addAllHeaders(description)
+                .build();
+
+        assertThatCode(() -> check(letter)).doesNotThrowAnyException();
+        for (Record.Builder other : List.of(
+                Record.newBuilder().addAllHeaders(due).addHeaders(header("walnut-dead-letter-x", "1")),
+                Record.newBuilder().addAllHeaders(due).addAllHeaders(Collections.nCopies(6, description.getFirst())),
+                letter.toBuilder().removeHeaders(3),
+                letter.toBuilder().addAllHeaders(due))) {
+            assertThatThrownBy(() -> check(letter, other.build())).hasMessageContainingAll("record 2", "tomorrow");
+        }
+    }
+
+    @Test
+    void theWholeValueOfADueTimeCounts() {
+        String padded = "2026-01-31T09:30:00Z" + " ".repeat(500);
+
+        assertThatCode(() -> check(withHeader("walnut-due", padded))).doesNotThrowAnyException();
+        assertThatThrownBy(() -> check(withHeader("walnut-due", padded + "+ 1 day")))
+                .hasMessageContaining("expected a time")
+                .message()
+                .hasSizeLessThan(250);
+    }
+
+    /** An append compares the bytes of a name, and a queue its text. */
+    @Test
+    void exactlyTheHeadersThatAQueueReadsAreChecked() {
+        List<String> edges = List.of("", " ", "\t\n", "\u00a0", "\u3000 ", "\0", "\u00e9", "x", "-in");
+        for (String core : List.of("walnut-due", "WALNUT-Due", "walnut\rdue", "walnut_due", "walnut-du", "")) {
+            for (String before : edges) {
+                for (String after : edges) {
+                    String name = before + core + after;
+                    assertThat(catchThrowable(() -> check(withHeader(name, "tomorrow"))) != null)
+                            .as(name)
+                            .isEqualTo(DueHeader.isNamed(name));
+                }
+            }
+        }
+    }
+
+    private void check(Record... records) throws ServiceException {
+        check(Batches.of(
+                RecordBatch.newBuilder().addAllRecords(List.of(records)).build().toByteString(), records.length));
+    }
+
+    private static Record withHeader(String name, String value) {
+        return Record.newBuilder().addHeaders(header(name, value)).build();
+    }
+
+    private static Header header(String name, String value) {
+        return Header.newBuilder()
+                .setName(name)
+                .setValue(ByteString.copyFromUtf8(value))
+                .build();
     }
 
     @Test
