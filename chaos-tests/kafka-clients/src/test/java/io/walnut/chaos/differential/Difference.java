@@ -37,6 +37,7 @@ enum Difference {
     // Producing and consuming
     ACKS,
     HEADER_NAMES,
+    DUE_TIMES,
     CLIENT_QUOTAS(m -> m.at("AlterClientQuotas") && m.is("NONE", "POLICY_VIOLATION")),
     STATES_OF_LOGS,
     FORGOTTEN_PRODUCERS,

@@ -519,6 +519,32 @@ class QueuesTest {
         assertThat(walnut.describe("delayed").endOffset()).isOne();
     }
 
+    /** Stores a job whose due time an ordinary producer cannot store. */
+    private static void mirrorMalformedJob(String log) throws Exception {
+        Map<String, Object> settings = Map.of(
+                "bootstrap.servers",
+                ports.members.addresses("kafka"),
+                "client.id",
+                "connector-producer-MirrorSourceConnector-0");
+        try (var mirror = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            var wrong = new ProducerRecord<String, String>(log, "wrong");
+            wrong.headers().add("walnut-due", "tomorrow".getBytes(UTF_8));
+            mirror.send(wrong).get();
+        }
+    }
+
+    @Test
+    void aJobWithAMalformedDueTimeWaitsIfItCannotBecomeADeadLetter() throws Exception {
+        JobQueue queue = queueOf("unclear", QueueSettings.DEFAULTS.withoutDeadLetters());
+        mirrorMalformedJob("unclear");
+        ports.cli("now", "append unclear");
+
+        assertThat(queue.take(5, Duration.ZERO))
+                .singleElement()
+                .satisfies(job -> assertThat(job.value()).asString().isEqualTo("now"));
+        assertThat(queue.describe().scheduled()).isOne();
+    }
+
     @Test
     void aJobWaitsForItsDueTimeAndHoldsUpNoOther() throws Exception {
         JobQueue queue = queueOf("reminders", QueueSettings.DEFAULTS.withMaxAttempts(2));
@@ -527,13 +553,7 @@ class QueuesTest {
         assertThat(ports.run("wrong", "append reminders --header walnut-due=tomorrow")
                         .err())
                 .contains("tomorrow", "2026-01-31T09:30:00Z");
-        // The Kafka port stores any header.
-        Map<String, Object> settings = Map.of("bootstrap.servers", ports.members.addresses("kafka"));
-        try (var kafka = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
-            var wrong = new ProducerRecord<String, String>("reminders", "wrong");
-            wrong.headers().add("walnut-due", "tomorrow".getBytes(UTF_8));
-            kafka.send(wrong).get();
-        }
+        mirrorMalformedJob("reminders");
         ports.cli("now\nnext", "append reminders");
 
         assertThat(queue.take(1, Duration.ZERO))

@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Sorts the jobs of a take into those to deliver, and those that go back because their header {@code walnut-due} says so. For one thread. */
 final class DueTimes {
+    /** How long a job with a malformed due time waits before a take looks again whether its queue has got a dead-letter log. */
+    private static final long MALFORMED_DELAY_MS = Duration.ofMinutes(10).toMillis();
+
     private final Delivery taken;
     private final String queue;
     private final long nowMs;
@@ -52,7 +55,7 @@ final class DueTimes {
                     settle(job, Settlement.Outcome.REJECT, Settlement.DEFAULT_DURATION, String.valueOf(e.getMessage()));
                     continue;
                 }
-                delayMs = 0; // a rejection would drop the job
+                delayMs = MALFORMED_DELAY_MS; // a rejection would drop the job, and a delivery could be early
             }
             if (delayMs > 0) {
                 settle(job, deferral, delayMs, "");

@@ -72,6 +72,9 @@ public final class ProduceApi {
     private static final int MAX_EXPANDED_BYTES =
             Math.clamp(Runtime.getRuntime().maxMemory() / 16, 4 << 20, 1 << 30);
 
+    /** Part of the client id that Kafka Connect gives to the producers of MirrorMaker 2. */
+    private static final String MIRROR_CLIENT = "MirrorSourceConnector";
+
     private static final String OVERDUE = "the earlier batches of this request have taken too long; try again";
 
     private final NodeService service;
@@ -199,6 +202,7 @@ public final class ProduceApi {
                                         new KafkaBatchReader.Rules(
                                                 !settings.logAppendTime(),
                                                 policy.compactByKey(),
+                                                !isMirror(request),
                                                 Math.min(maxBytes, MAX_EXPANDED_BYTES)),
                                         markInvalid)
                                 .expandingInto(expanded),
@@ -221,6 +225,15 @@ public final class ProduceApi {
                     .setLogStartOffset(startOffset)
                     .setLogAppendTimeMs(settings.logAppendTime() ? receipt.timestampMs() : -1);
         });
+    }
+
+    /**
+     * A mirror can neither correct nor skip a record, so it may store a malformed due time, as a restore may. Any client can claim this id,
+     * which does no harm, because no queue delivers such a job.
+     */
+    private static boolean isMirror(KafkaRequest<ProduceRequest> request) {
+        String id = request.context().clientId();
+        return id != null && id.contains(MIRROR_CLIENT);
     }
 
     /** Sets the error itself, because the service layer has no code for it. */

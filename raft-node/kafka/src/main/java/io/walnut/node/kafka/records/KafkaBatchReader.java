@@ -43,6 +43,9 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
     /** The buffer for decompressed records starts this much larger than the batch, and grows by the same factor. */
     private static final int USUAL_RATIO = 3;
 
+    /** The check of a batch ends at this many malformed due times, because each costs several exceptions. */
+    private static final int MAX_MALFORMED_DUE_TIMES = 100;
+
     private static final Duration WAIT_FOR_MEMORY = Duration.ofSeconds(5);
 
     private static final int ATTRIBUTES_AT = 21;
@@ -56,7 +59,7 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
     private final DefaultRecordBatch batch;
     private final long baseTimeMs;
     private final Rules rules;
-    private final IntConsumer onMissingKey;
+    private final IntConsumer onInvalid;
     private MemoryBudget.@Nullable Reservation memory;
     private @Nullable ByteBuffer uncompressed;
 
@@ -64,9 +67,10 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
      * How to convert a batch.
      *
      * @param keepsTimes false if the records are to have the time of their append
+     * @param checksDueTimes false if the records were stored before, here or in another cluster
      * @param maxBytes the limit for the decompressed records
      */
-    public record Rules(boolean keepsTimes, boolean needsKeys, int maxBytes) {}
+    public record Rules(boolean keepsTimes, boolean needsKeys, boolean checksDueTimes, int maxBytes) {}
 
     /** Translates stored batches for the readers that need Walnut's encoding. */
     public static final class Decoder implements KafkaBatchDecoder {
@@ -78,7 +82,7 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
                     .put(kafkaBatch.duplicate())
                     .flip();
             try {
-                return new KafkaBatchReader(copy, new Rules(true, false, maxBytes), _ -> {}).transcode();
+                return new KafkaBatchReader(copy, new Rules(true, false, false, maxBytes), _ -> {}).transcode();
             } catch (ServiceException e) {
                 throw new IOException(e.getMessage(), e);
             }
@@ -88,14 +92,15 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
     /**
      * Creates a reader for the one batch in a buffer, which must have an accessible array.
      *
-     * @param onMissingKey gets the index of each record that lacks a required key, before {@link #transcode} refuses the batch
+     * @param onInvalid gets the index of each record that lacks a required key or has a malformed due time, before {@link #transcode}
+     *     refuses the batch
      */
-    public KafkaBatchReader(ByteBuffer bytes, Rules rules, IntConsumer onMissingKey) {
+    public KafkaBatchReader(ByteBuffer bytes, Rules rules, IntConsumer onInvalid) {
         this.bytes = bytes.slice();
         this.batch = header(bytes);
         this.baseTimeMs = batch.baseTimestamp();
         this.rules = rules;
-        this.onMissingKey = onMissingKey;
+        this.onInvalid = onInvalid;
     }
 
     /**
@@ -135,12 +140,15 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
             return null;
         }
         requireChecksum();
-        var record = new KafkaRecordParser(body);
+        var record = new KafkaRecordParser(body, rules.checksDueTimes);
         long highestMs = Long.MIN_VALUE;
         boolean usesAppendTime = false;
         int largestBytes = 0;
         long growthBytes = 0;
         while (record.next()) {
+            if (record.dueProblem() != null) {
+                return null; // the translation refuses the batch, and names the records
+            }
             long timeMs = timeMs(record);
             highestMs = Math.max(highestMs, timeMs);
             usesAppendTime |= timeMs == BatchWriter.BATCH_TIME;
@@ -175,7 +183,7 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
 
     /** Returns the indexes of up to {@code limit} records whose times are outside a range. A record without a time passes. */
     public List<Integer> recordsOutside(long earliestMs, long latestMs, int limit) throws ServiceException {
-        var record = new KafkaRecordParser(uncompressed());
+        var record = new KafkaRecordParser(uncompressed(), false);
         requireChecksum();
         List<Integer> outside = new ArrayList<>();
         while (outside.size() < limit && record.next()) {
@@ -286,13 +294,21 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
         BatchWriter out = new BatchWriter(
                 body.remaining() + Math.clamp((long) batch.countOrNull() * RECORD_GROWTH_BYTES, 0, body.remaining()));
         int keyless = 0;
-        for (var record = new KafkaRecordParser(body); record.next(); ) {
+        List<String> dueProblems = new ArrayList<>();
+        var record = new KafkaRecordParser(body, rules.checksDueTimes);
+        while (dueProblems.size() < MAX_MALFORMED_DUE_TIMES && record.next()) {
             ByteBuffer key = record.key();
-            if (rules.needsKeys && key == null) {
+            if (record.dueProblem() != null) {
+                dueProblems.add("in record " + record.count() + " of the batch, " + record.dueProblem());
+                onInvalid.accept(out.count());
+            } else if (rules.needsKeys && key == null) {
                 keyless++;
-                onMissingKey.accept(out.count());
+                onInvalid.accept(out.count());
             }
             out.add(key, record.value(), record.headers(), timeMs(record));
+        }
+        if (!dueProblems.isEmpty()) {
+            throw ServiceException.invalid(dueProblems.getFirst());
         }
         if (keyless > 0) {
             throw ServiceException.invalid(

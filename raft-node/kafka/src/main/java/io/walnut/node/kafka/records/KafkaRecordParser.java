@@ -1,5 +1,6 @@
 package io.walnut.node.kafka.records;
 
+import io.walnut.node.service.append.DueCheck;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.record.Header;
 import java.nio.ByteBuffer;
@@ -27,6 +28,7 @@ final class KafkaRecordParser {
     private final int end;
     private final ByteBuffer keyView;
     private final ByteBuffer valueView;
+    private final @Nullable DueCheck due;
     private int at;
     private int count;
 
@@ -40,14 +42,16 @@ final class KafkaRecordParser {
     private int headersAt;
     private int headerCount;
     private int contentBytes;
+    private @Nullable String dueProblem;
 
     /** @param records must have an accessible array */
-    KafkaRecordParser(ByteBuffer records) {
+    KafkaRecordParser(ByteBuffer records, boolean checksDueTimes) {
         bytes = records.array();
         at = records.arrayOffset() + records.position();
         end = at + records.remaining();
         keyView = ByteBuffer.wrap(bytes);
         valueView = ByteBuffer.wrap(bytes);
+        due = checksDueTimes ? new DueCheck(ByteBuffer.wrap(bytes)) : null;
     }
 
     /** Moves to the next record, and returns false if there is none. */
@@ -71,6 +75,7 @@ final class KafkaRecordParser {
         contentBytes = Math.max(0, keyLength) + Math.max(0, valueLength);
         headerCount = length(0);
         headersAt = at;
+        dueProblem = null;
         if (headerCount > 0) {
             checkHeaders();
         }
@@ -88,10 +93,17 @@ final class KafkaRecordParser {
         }
         for (int i = 0; i < headerCount; i++) {
             int nameLength = length(0);
-            checkName(skip(nameLength), nameLength);
-            int length = length(NULL_LENGTH);
-            int _ = skip(length);
-            contentBytes += nameLength + Math.max(0, length);
+            int nameAt = skip(nameLength);
+            checkName(nameAt, nameLength);
+            int length = Math.max(0, length(NULL_LENGTH));
+            int from = skip(length);
+            contentBytes += nameLength + length;
+            if (due != null) {
+                due.header(nameAt, nameLength, from, length);
+            }
+        }
+        if (due != null) {
+            dueProblem = due.endRecord();
         }
     }
 
@@ -117,6 +129,12 @@ final class KafkaRecordParser {
     /** Returns the size of the record's key, value and headers, without their encoding. */
     int contentBytes() {
         return contentBytes;
+    }
+
+    /** Returns why the record's due time is refused, or null. */
+    @Nullable
+    String dueProblem() {
+        return dueProblem;
     }
 
     int headerCount() {

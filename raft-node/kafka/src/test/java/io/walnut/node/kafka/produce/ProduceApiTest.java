@@ -18,6 +18,7 @@ import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
 import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,6 +32,8 @@ import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.compress.Compression;
+import org.apache.kafka.common.header.Header;
+import org.apache.kafka.common.header.internals.RecordHeader;
 import org.apache.kafka.common.message.ProduceRequestData;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.record.internal.CompressionType;
@@ -41,6 +44,7 @@ import org.apache.kafka.common.record.internal.SimpleRecord;
 import org.apache.kafka.common.requests.FetchRequest;
 import org.apache.kafka.common.requests.ProduceRequest;
 import org.apache.kafka.common.requests.ProduceResponse;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -266,6 +270,35 @@ class ProduceApiTest {
         assertThat(errorOf(batch(record("k", "x".repeat(17_000))))).isEqualTo(Errors.NONE);
         assertThat(errorOf(batch(record("k", "y")))).isEqualTo(Errors.NONE);
         assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isGreaterThan(Duration.ofMillis(600));
+    }
+
+    /** Small plain batches are translated, and the others are stored as they were sent. */
+    @ParameterizedTest
+    @CsvSource({"none, 1", "none, 5000", "gzip, 1"})
+    void refusalNamesEachRecordWithAMalformedDueTime(String codec, int valueBytes) throws Exception {
+        Compression compression = Compression.of(codec).build();
+        var plain = new SimpleRecord(new byte[valueBytes]);
+        SimpleRecord valid = due("walnut-due", "2026-01-31 09:30+0100");
+
+        var refused = produce(
+                node,
+                topic,
+                MemoryRecords.withRecords(
+                        compression, valid, due(" Walnut-Due", "tomorrow"), plain, due("walnut-due", null)));
+
+        assertThat(Errors.forCode(refused.errorCode())).isEqualTo(Errors.INVALID_RECORD);
+        assertThat(refused.errorMessage()).contains("record 2", "tomorrow", "2026-01-31T09:30:00Z");
+        assertThat(refused.recordErrors())
+                .extracting(error -> error.batchIndex())
+                .containsExactly(1, 3);
+        assertThat(cluster.walnut().describe(topic).endOffset()).isZero();
+        assertThat(errorOf(MemoryRecords.withRecords(compression, valid, plain)))
+                .isEqualTo(Errors.NONE);
+    }
+
+    private static SimpleRecord due(String name, @Nullable String time) {
+        Header[] headers = {new RecordHeader(name, time == null ? null : time.getBytes(StandardCharsets.UTF_8))};
+        return new SimpleRecord(1, null, new byte[1], headers);
     }
 
     @Test

@@ -39,7 +39,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class TranscodingTest {
     private static final int LIMIT = 1 << 20;
-    private static final KafkaBatchReader.Rules RULES = new KafkaBatchReader.Rules(true, false, LIMIT);
+    private static final KafkaBatchReader.Rules RULES = new KafkaBatchReader.Rules(true, false, true, LIMIT);
     private static final int HEADER = DefaultRecordBatch.RECORD_BATCH_OVERHEAD;
 
     private final long seed = Long.getLong("walnut.seed", System.nanoTime());
