@@ -24,12 +24,16 @@ class Outbox {
     @Scheduled(fixedDelay = 20)
     @Transactional
     void relay() {
+        // Otherwise a relay whose machine hangs would keep its locks, and stop all others.
+        database.sql("set local idle_in_transaction_session_timeout = '1min'").update();
         List<Row> rows = database.sql("select * from outbox order by position limit 500 for update")
                 .query(Row.class)
                 .list();
         for (Row row : rows) {
             walnut.append("customers", row.key(), row.value(), AppendCondition.idempotencyKey(row.id()));
-            database.sql("delete from outbox where position = ?").param(row.position()).update();
+            database.sql("delete from outbox where position = ?")
+                    .param(row.position())
+                    .update();
         }
     }
 }

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.abort;
 
 import java.io.IOException;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
@@ -182,7 +181,7 @@ class ArchiveTest {
                 .hasSize(1)
                 .isSubsetOf(filesIn(home.resolve("lib")));
 
-        int[] ports = freePorts();
+        int[] ports = OrdersExample.freePorts();
         String endpoint = "127.0.0.1:" + ports[0];
         Process node = startNode(ports[0], ports[1], ports[2]);
         try {
@@ -244,14 +243,6 @@ class ArchiveTest {
             throw new AssertionError(missing);
         }
         return abort(missing);
-    }
-
-    private static int[] freePorts() throws IOException {
-        try (var first = new ServerSocket(0);
-                var second = new ServerSocket(0);
-                var third = new ServerSocket(0)) {
-            return new int[] {first.getLocalPort(), second.getLocalPort(), third.getLocalPort()};
-        }
     }
 
     private static Process startNode(int clientPort, int peerPort, int httpPort) throws IOException {
