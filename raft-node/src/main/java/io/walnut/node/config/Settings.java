@@ -1,5 +1,6 @@
 package io.walnut.node.config;
 
+import io.walnut.text.BooleanText;
 import io.walnut.units.ByteSize;
 import io.walnut.units.TimeSpan;
 import java.net.URI;
@@ -536,11 +537,7 @@ final class Settings {
     }
 
     private static boolean bool(String text) {
-        return switch (text.strip().toLowerCase(Locale.ROOT)) {
-            case "true" -> true;
-            case "false" -> false;
-            default -> throw new IllegalArgumentException("expected true or false");
-        };
+        return BooleanText.parse(text).orElseThrow(() -> new IllegalArgumentException("expected true or false"));
     }
 
     private static Setting<Optional<Path>> optionalPath(String key, String meaning) {

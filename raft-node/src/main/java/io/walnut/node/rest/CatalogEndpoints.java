@@ -21,12 +21,10 @@ import io.walnut.node.service.log.SettingValues;
 import io.walnut.node.service.log.WebHook;
 import io.walnut.node.service.topic.TopicDescription;
 import io.walnut.node.web.LogFields;
-import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -155,10 +153,7 @@ record CatalogEndpoints(NodeService service) {
         ObjectNode json = JsonNodeFactory.instance.objectNode();
         ArrayNode logs = json.putArray("logs");
         Optional<String> nextAfter;
-        if (request.has("topics") && !List.of("true", "false").contains(request.text("topics"))) {
-            throw invalid("topics is " + Printable.quoted(request.text("topics")) + "; expected true or false");
-        }
-        if (request.text("topics").equals("true")) {
+        if (request.flag("topics").orElse(false)) {
             var page = service.topics()
                     .list(call, request.text("prefix"), "", request.text("after"), limit, request.consistency());
             page.topics().forEach(topic -> LogFields.put(logs.addObject(), topic));

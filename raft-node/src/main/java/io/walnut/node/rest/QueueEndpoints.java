@@ -22,6 +22,7 @@ import io.walnut.node.service.queue.JobOperations;
 import io.walnut.node.service.queue.QueueOperations;
 import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.web.StoredRecords;
+import io.walnut.text.LogEdge;
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.QueueSettings;
@@ -49,26 +50,16 @@ record QueueEndpoints(NodeService service) {
                 request.number("backoff_ms"),
                 request.number("delay_ms"),
                 Optional.of(request.text("dead_letter_log")).filter(_ -> request.has("dead_letter_log")),
-                flag(request, "paused"),
-                flag(request, "keep_unfinished"));
+                request.flag("paused"),
+                request.flag("keep_unfinished"));
         if (changes.deadLetterLog().filter(String::isEmpty).isPresent()) { // e.g. from an unset shell variable
             throw invalid("dead_letter_log is empty; expected the name of a log, or leave the parameter out");
         }
-        OffsetSpec start = switch (request.has("start") ? request.text("start") : "first") {
-            case "first" -> OffsetSpec.START;
-            case "end" -> OffsetSpec.END;
-            default -> throw RestRequest.unknown("start", request.text("start"), List.of("first", "end"));
-        };
+        LogEdge edge = LogEdge.parse(request.has("start") ? request.text("start") : "first")
+                .orElseThrow(() -> RestRequest.unknown("start", request.text("start"), List.of("first", "end")));
+        OffsetSpec start = edge == LogEdge.START ? OffsetSpec.START : OffsetSpec.END;
         String queue = request.required("queue");
         return status(queue, service.queues().configure(audited(call, request), request.log(), queue, changes, start));
-    }
-
-    private static Optional<Boolean> flag(RestRequest request, String name) throws ProblemException {
-        List<String> values = List.of("true", "false");
-        if (request.has(name) && !values.contains(request.text(name))) {
-            throw RestRequest.unknown(name, request.text(name), values);
-        }
-        return Optional.of(request.text(name).equals("true")).filter(_ -> request.has(name));
     }
 
     RestResponse describe(CallContext call, RestRequest request) throws ServiceException, ProblemException {

@@ -15,6 +15,7 @@ import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.log.TopicPosition;
 import io.walnut.node.service.read.ReadFilter;
 import io.walnut.node.web.RequestText;
+import io.walnut.text.BooleanText;
 import io.walnut.wal.logs.LogName;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
@@ -154,6 +155,14 @@ record RestRequest(RestRoute route, String log, Map<String, String> arguments) {
 
     OptionalLong number(String name) throws ProblemException {
         return has(name) ? OptionalLong.of(parseNumber(name, text(name), 0, Long.MAX_VALUE)) : OptionalLong.empty();
+    }
+
+    Optional<Boolean> flag(String name) throws ProblemException {
+        Optional<Boolean> value = BooleanText.parse(text(name));
+        if (has(name) && value.isEmpty()) {
+            throw invalid(name + " is " + quoted(text(name)) + "; expected true or false");
+        }
+        return value;
     }
 
     int limit(int ifMissing, int max) throws ProblemException {

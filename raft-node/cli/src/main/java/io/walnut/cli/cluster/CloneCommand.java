@@ -20,6 +20,7 @@ import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.security.OwnerOnly;
+import io.walnut.text.BooleanText;
 import io.walnut.text.ShellWord;
 import io.walnut.wal.WalIoException;
 import io.walnut.wal.logs.archive.Pack;
@@ -203,7 +204,9 @@ public final class CloneCommand implements Callable<Integer> {
 
     /** Returns whether the user wants the clone to read the packs of the original in place. */
     private boolean sharesPacks() {
-        return settings.containsKey(TIER_LOCATION) && "false".equalsIgnoreCase(settings.get("tier.copy-inherited"));
+        return settings.containsKey(TIER_LOCATION)
+                && !BooleanText.parse(settings.getOrDefault("tier.copy-inherited", ""))
+                        .orElse(true);
     }
 
     private NodeConfig config(NodeLayout node) {

@@ -222,7 +222,7 @@ public final class SettingsOptions {
             if (value.equals("all")) {
                 return LogSettings.KEEP_ALL;
             }
-            if (!text.strip().matches(".*[1-9].*[Bbsmhd]")) {
+            if (!text.strip().matches(".*[1-9].*(m|(?i:[bshd]|min))")) {
                 throw new TypeConversionException("found '" + text
                         + "', expected a time such as 6h, a size such as 10GiB, or all. 1B moves all records");
             }

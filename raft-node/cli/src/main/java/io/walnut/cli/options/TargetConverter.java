@@ -1,7 +1,7 @@
 package io.walnut.cli.options;
 
 import io.walnut.client.OffsetSelector;
-import java.util.Locale;
+import io.walnut.text.LogEdge;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
@@ -13,13 +13,10 @@ public final class TargetConverter implements ITypeConverter<OffsetSelector> {
             return OffsetSelector.offset(Long.parseLong(text));
         }
         if (!text.matches("[0-9].*")) {
-            return switch (text.toLowerCase(Locale.ROOT)) {
-                case "start" -> OffsetSelector.START;
-                case "end" -> OffsetSelector.END;
-                default ->
-                    throw new TypeConversionException(
-                            "found '" + text + "', expected start, end, a time such as 2h or 2026-01-31, or an offset");
-            };
+            LogEdge edge = LogEdge.parse(text)
+                    .orElseThrow(() -> new TypeConversionException("found '" + text
+                            + "', expected start, end, a time such as 2h or 2026-01-31, or an offset"));
+            return edge == LogEdge.START ? OffsetSelector.START : OffsetSelector.END;
         }
         return OffsetSelector.time(new WhenConverter().convert(text));
     }

@@ -1,6 +1,7 @@
 package io.walnut.cli.options;
 
 import io.walnut.cli.output.Output;
+import io.walnut.text.BooleanText;
 import io.walnut.text.Printable;
 import java.nio.file.Path;
 import java.util.Locale;
@@ -47,6 +48,8 @@ public final class UsageErrors {
         walnut.registerConverter(Integer.class, ints);
         walnut.registerConverter(long.class, longs);
         walnut.registerConverter(Long.class, longs);
+        walnut.registerConverter(boolean.class, UsageErrors::bool);
+        walnut.registerConverter(Boolean.class, UsageErrors::bool);
         walnut.registerConverter(Output.class, UsageErrors::output);
         walnut.registerConverter(Path.class, UsageErrors::path);
     }
@@ -122,6 +125,13 @@ public final class UsageErrors {
                 + (ArgumentSyntax.takesProgram(spec)
                         ? "; if it belongs to the program, put -- before the program"
                         : "");
+    }
+
+    /** Released versions read an empty value, as in {@code --index-keys=}, as false. */
+    private static boolean bool(String text) {
+        return !text.isEmpty()
+                && BooleanText.parse(text)
+                        .orElseThrow(() -> new TypeConversionException("'" + text + "' is not a boolean"));
     }
 
     private static long number(String text, long max) {
