@@ -1,5 +1,6 @@
 package io.walnut.spring;
 
+import io.walnut.units.TimeSpan;
 import java.time.Duration;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.core.env.Environment;
@@ -18,7 +19,12 @@ record Attributes(Environment environment) {
         }
     }
 
+    /** Accepts Spring's forms, and those of Walnut's options and configuration. They agree where both apply. */
     Duration time(String attribute) {
-        return DurationStyle.detectAndParse(text(attribute).strip());
+        try {
+            return DurationStyle.detectAndParse(text(attribute).strip());
+        } catch (IllegalArgumentException e) {
+            return TimeSpan.parse(text(attribute));
+        }
     }
 }

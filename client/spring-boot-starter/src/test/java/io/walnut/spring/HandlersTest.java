@@ -119,7 +119,7 @@ class HandlersTest {
             return template.to(job.log().replace("payments", "paid"), payment.orderId(), payment);
         }
 
-        @WalnutWorker(log = "${shop}-paid", group = "total", lease = "1s")
+        @WalnutWorker(log = "${shop}-paid", group = "total", lease = "1 s")
         LogAppend add(Received<Payment> paid) {
             if (broken) {
                 throw new IllegalStateException("out of order");
