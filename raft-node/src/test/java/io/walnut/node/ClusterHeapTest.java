@@ -8,9 +8,12 @@ import io.walnut.client.Alarms;
 import io.walnut.client.Appender;
 import io.walnut.client.CursorMove;
 import io.walnut.client.LogAppend;
+import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.protocol.v1.LeaseCursorRequest;
+import io.walnut.protocol.v1.LogServiceGrpc;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -78,11 +81,24 @@ class ClusterHeapTest {
             cluster.start(2);
             var _ = walnut.createLog("first"); // so that n3 does not lead
             cluster.start(3);
+            walnut.partitioned("topic").create(2, LogSettings.KEEP_ALL);
+            walnut.commitCursor("topic/0", "workers", 0);
             assertThatThrownBy(() -> IntStream.range(0, 1_000).forEach(i -> addCursors(walnut, "log-" + i)))
                     .isInstanceOf(WalnutException.HeapFull.class)
                     .hasMessageContaining("the heap of node n3 has no space for more cursors");
             Alarms alarms = new Alarms(walnut.admin());
             await("the alarm", () -> membersWith(alarms, "heap").equals(List.of("n3")));
+
+            var lease = LeaseCursorRequest.newBuilder()
+                    .setLog("topic/0")
+                    .setCursor("workers")
+                    .setOwner("w")
+                    .setDurationMs(1)
+                    .setWholeTopic(true);
+            var _ = walnut.admin().call(LogServiceGrpc.getLeaseCursorMethod(), lease.build());
+            assertThat(walnut.cursors("topic/1"))
+                    .as("the lease is granted without new cursors")
+                    .isEmpty();
 
             cluster.stop(3);
             await("n3 is missed", () -> !membersWith(alarms, "unreachable").isEmpty());

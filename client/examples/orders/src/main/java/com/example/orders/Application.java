@@ -39,7 +39,9 @@ public class Application {
             walnut.createLogIfAbsent("customers", LogSettings.KEEP_ALL.withIdempotencyWindow(Duration.ofDays(7)));
             walnut.createLogIfAbsent("payments", LogSettings.KEEP_ALL.withMaxAge(Duration.ofDays(1)));
             walnut.queue("payments", "charge")
-                    .create(QueueSettings.DEFAULTS.withLock(Duration.ofSeconds(10)).withKeepUnfinished(true));
+                    .create(QueueSettings.DEFAULTS
+                            .withLock(Duration.ofSeconds(10))
+                            .withKeepUnfinished(true));
         };
     }
 }

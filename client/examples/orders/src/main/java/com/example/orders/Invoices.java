@@ -27,7 +27,8 @@ class Invoices {
             return List.of();
         }
         long cents = event.value().cents();
-        if (cents >= NEEDS_APPROVAL && walnut.get("approvals", order, byte[].class).isEmpty()) {
+        if (cents >= NEEDS_APPROVAL
+                && walnut.get("approvals", order, byte[].class).isEmpty()) {
             throw new IllegalStateException("order '" + order + "' has no approval");
         }
         return List.of(walnut.to("invoices", order, new Invoice(order, cents)));

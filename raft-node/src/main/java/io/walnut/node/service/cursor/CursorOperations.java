@@ -320,8 +320,17 @@ public final class CursorOperations {
             ArgumentChecks.checkCursorName(cursor);
             shares.authorize(call, ServiceOperation.LEASE_CURSOR, cursor);
             ArgumentChecks.checkLeaseEpoch(epoch);
-            boolean extendsCursor = wholeTopic && mayExtendToTopic(call, log, cursor);
-            Command lease = new Command.Lease(nowMs, log.id(), cursor, owner, durationMs, epoch, extendsCursor);
+            if (wholeTopic && mayExtendToTopic(call, log, cursor)) {
+                try {
+                    Command forTopic = new Command.Lease(nowMs, log.id(), cursor, owner, durationMs, epoch, true);
+                    return (Result.Leased) wait.forChange(call, leader.apply(forTopic));
+                } catch (ServiceException e) {
+                    if (e.code() != ServiceException.Code.HEAP_FULL) { // a full heap must not stop a running worker
+                        throw e;
+                    }
+                }
+            }
+            Command lease = new Command.Lease(nowMs, log.id(), cursor, owner, durationMs, epoch);
             return (Result.Leased) wait.forChange(call, leader.apply(lease));
         });
     }

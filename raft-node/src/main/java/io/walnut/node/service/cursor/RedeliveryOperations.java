@@ -57,7 +57,7 @@ public final class RedeliveryOperations {
         this.calls = calls;
     }
 
-    /** @param move passes the dead letters of the records */
+    /** Stores the redeliveries, together with a move past their dead letters. */
     public void request(CallContext call, String group, List<Records> records, CursorUpdate move)
             throws ServiceException {
         Result _ = calls.run(call, ServiceOperation.REDELIVER, move.log(), () -> {
