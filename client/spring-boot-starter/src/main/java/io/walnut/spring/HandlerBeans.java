@@ -89,7 +89,7 @@ final class HandlerBeans implements BeanPostProcessor, BeanFactoryAware, Priorit
                 .filter(name -> obstacle(name) == null)
                 .forEach(name -> found.computeIfAbsent(name, this::find));
         addMissing.run();
-        new HiddenHandlers(definitions, () -> types().values()).createBeans();
+        new HiddenHandlers(definitions).createBeans();
         onCreated = listener;
         addMissing.run();
         List<BeanMethod> methods = found.values().stream()

@@ -1,11 +1,11 @@
 package io.walnut.spring;
 
-import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.beans.BeansException;
 import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.config.BeanDefinition;
@@ -18,24 +18,20 @@ import org.springframework.util.ClassUtils;
 /**
  * Creates the beans whose declared type may hide annotated methods. The class of a lazy bean, a scoped bean or the product of a factory is
  * known only once it exists. Creating them all would defeat lazy initialization, so a bean is created only if the application has a class
- * with annotated methods that fits the declared type, and no bean of that class has been found yet.
+ * with annotated methods that fits the declared type.
  */
 final class HiddenHandlers {
+    private static final Logger LOG = LoggerFactory.getLogger(HiddenHandlers.class);
     private static final String SPRING = "org.springframework.";
 
     private final BeanDefinitions definitions;
     private final ConfigurableListableBeanFactory beans;
 
-    /** Returns the classes with annotated methods that are known to be those of beans. */
-    private final Supplier<Collection<Class<?>>> known;
-
-    HiddenHandlers(BeanDefinitions definitions, Supplier<Collection<Class<?>>> known) {
+    HiddenHandlers(BeanDefinitions definitions) {
         this.definitions = definitions;
         this.beans = definitions.beans();
-        this.known = known;
     }
 
-    /** @throws IllegalStateException if a class has no bean, and a bean that may be of that class cannot be created */
     void createBeans() {
         List<String> candidates = definitions
                 .names()
@@ -43,34 +39,24 @@ final class HiddenHandlers {
                         && AnnotatedMethods.of(definitions.type(name)).isEmpty())
                 .toList();
         if (!candidates.isEmpty()) {
-            new HandlerClassScan(beans.getBeanClassLoader())
-                    .find(patterns(candidates))
-                    .forEach(type -> createBeanOf(type, candidates));
+            List<Class<?>> types = new HandlerClassScan(beans.getBeanClassLoader()).find(patterns(candidates));
+            candidates.forEach(name ->
+                    types.stream().filter(type -> fits(type, name)).findFirst().ifPresent(type -> create(name, type)));
         }
     }
 
-    private void createBeanOf(Class<?> type, List<String> candidates) {
-        IllegalStateException failure = null;
-        for (String name : candidates) {
-            try {
-                if (fits(type, name) && !isKnown(type)) {
-                    Object unused = beans.getBean(definitions.target(name));
-                }
-            } catch (BeansException | IllegalStateException e) {
-                failure = new IllegalStateException(
-                        AnnotatedMethods.example(type) + " may belong to the bean '" + name + "', which is declared as "
-                                + definitions.type(name).getSimpleName()
-                                + " and cannot be created at the start; declare that bean with its class",
-                        e);
-            }
+    /** A failure must not keep the application from starting, because the bean is probably of another class. */
+    private void create(String name, Class<?> type) {
+        try {
+            Object unused = beans.getBean(definitions.target(name));
+        } catch (BeansException | IllegalStateException e) {
+            LOG.warn(
+                    "{} does not run if it belongs to the bean '{}', which is declared as {} and cannot be created at the start;"
+                            + " declare that bean with its class",
+                    AnnotatedMethods.example(type),
+                    name,
+                    definitions.type(name).getSimpleName());
         }
-        if (failure != null && !isKnown(type)) {
-            throw failure;
-        }
-    }
-
-    private boolean isKnown(Class<?> type) {
-        return known.get().stream().anyMatch(type::isAssignableFrom);
     }
 
     private boolean fits(Class<?> type, String name) {

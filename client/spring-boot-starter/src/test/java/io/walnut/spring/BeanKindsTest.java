@@ -163,7 +163,7 @@ class BeanKindsTest {
                 arguments(Prototype.class, "the scope 'prototype'"),
                 arguments(PrototypeOfInterface.class, "the scope 'prototype'"),
                 arguments(OfRequest.class, "the scope 'request'"),
-                arguments(OfRequestWithInterface.class, "may belong to the bean 'plain'"),
+                arguments(LazyTwins.class, "both read"),
                 arguments(InactiveScope.class, "the scope 'step' that is not active"),
                 arguments(InnerBean.class, "which is an inner bean"),
                 arguments(Rivals.class, "each record would reach only one of them"),
@@ -199,6 +199,13 @@ class BeanKindsTest {
         try (var application = start(Idle.class)) {
             assertThat(application.getBeanFactory().getSingletonNames())
                     .doesNotContain("other", "otherArgument", "factory");
+        }
+    }
+
+    @Test
+    void aBeanThatMayHideAHandlerAndCannotBeCreatedDoesNotStopTheApplication() {
+        try (var application = start(OfRequestWithInterface.class)) {
+            assertThat(application.getBean(Handlers.class).isRunning()).isTrue();
         }
     }
 
@@ -341,6 +348,14 @@ class BeanKindsTest {
 
         @Bean
         Plain second() {
+            return new Plain();
+        }
+    }
+
+    static class LazyTwins extends LazyInterface {
+        @Bean
+        @Lazy
+        Marker second() {
             return new Plain();
         }
     }
