@@ -542,7 +542,7 @@ class QueuesTest {
         assertThat(queue.take(5, Duration.ZERO))
                 .singleElement()
                 .satisfies(job -> assertThat(job.value()).asString().isEqualTo("now"));
-        assertThat(queue.describe().scheduled()).isOne();
+        assertThat(queue.describe().retrying()).isOne();
     }
 
     @Test

@@ -1,5 +1,6 @@
 package io.walnut.node.service.queue;
 
+import com.google.common.util.concurrent.RateLimiter;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.text.DueHeader;
@@ -14,9 +15,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Sorts the jobs of a take into those to deliver, and those that go back because their header {@code walnut-due} says so. For one thread. */
 final class DueTimes {
+    private static final Logger LOG = LoggerFactory.getLogger(DueTimes.class);
+    private static final RateLimiter WARNINGS = RateLimiter.create(1.0 / 60);
+
     /** How long a job with a malformed due time waits before a take looks again whether its queue has got a dead-letter log. */
     private static final long MALFORMED_DELAY_MS = Duration.ofMinutes(10).toMillis();
 
@@ -51,11 +57,8 @@ final class DueTimes {
             try {
                 delayMs = delayMs(header(record));
             } catch (IllegalArgumentException e) {
-                if (hasDeadLetters) {
-                    settle(job, Settlement.Outcome.REJECT, Settlement.DEFAULT_DURATION, String.valueOf(e.getMessage()));
-                    continue;
-                }
-                delayMs = MALFORMED_DELAY_MS; // a rejection would drop the job, and a delivery could be early
+                setAside(job, String.valueOf(e.getMessage()));
+                continue;
             }
             if (delayMs > 0) {
                 settle(job, deferral, delayMs, "");
@@ -67,6 +70,23 @@ final class DueTimes {
             }
         }
         return new Delivery(taken.log(), ranges, runs, taken.lockMs(), taken.maxAttempts());
+    }
+
+    /** Without a dead-letter log, a rejection would drop the job. It is returned instead, so that it counts in the lag. */
+    private void setAside(Delivery.Job job, String problem) {
+        if (hasDeadLetters) {
+            settle(job, Settlement.Outcome.REJECT, Settlement.DEFAULT_DURATION, problem);
+            return;
+        }
+        settle(job, Settlement.Outcome.UNDO, MALFORMED_DELAY_MS, "");
+        if (WARNINGS.tryAcquire()) {
+            LOG.warn(
+                    "queue={} log={} offset={}: the job waits until the queue has a dead-letter log, because {}",
+                    queue,
+                    taken.log().name(),
+                    job.receipt().offset(),
+                    problem);
+        }
     }
 
     List<Settlement> settlements() {
