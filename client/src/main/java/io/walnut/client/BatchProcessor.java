@@ -194,14 +194,10 @@ final class BatchProcessor {
         }
     }
 
-    /** Stores that a record cannot be delivered again, because it no longer exists. */
-    void skipRedelivery(long offset) {
-        redelivered = offset;
-        try {
-            commit(List.of(), offset + 1);
-        } finally {
-            redelivered = -1;
-        }
+    /** Stores that the records from an offset up to an end cannot be delivered again, because they no longer exist. */
+    void skipRedeliveries(long offset, long endOffset) {
+        var move = move(cursor).setRedeliveredOffset(offset).setRedeliveredEnd(endOffset);
+        walnut.atomicAppends.append(request(List.of(), move));
     }
 
     private void processAlone(StoredRecord record) throws Exception {

@@ -106,8 +106,15 @@ public final class ConsumerGroups {
      * The next record of a group in one log.
      *
      * @param member the id of the member that has the log, or empty
+     * @param toRedeliver the part of the lag that workers are to get {@linkplain #redeliver again}
      */
-    public record Position(String log, long offset, long endOffset, long lag, Duration lagTime, String member) {}
+    public record Position(
+            String log, long offset, long endOffset, long lag, Duration lagTime, String member, long toRedeliver) {
+        /** Describes a position without redeliveries. */
+        public Position(String log, long offset, long endOffset, long lag, Duration lagTime, String member) {
+            this(log, offset, endOffset, lag, lagTime, member, 0);
+        }
+    }
 
     /**
      * Why a worker does not get past a record.
@@ -175,7 +182,8 @@ public final class ConsumerGroups {
                                 at.getEndOffset(),
                                 at.getLag(),
                                 Duration.ofMillis(at.getLagMs()),
-                                at.getMember()))
+                                at.getMember(),
+                                at.getToRedeliver()))
                         .toList(),
                 answer.getFailuresList().stream()
                         .map(at -> new Failure(

@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name name of the cursor
  * @param offset offset of the next record to read
- * @param lag number of records from the cursor to the end of the log, without those that were trimmed or compacted
+ * @param lag number of records from the cursor to the end of the log, without those that were trimmed or compacted, plus those that wait to be
+ *     {@linkplain ConsumerGroups#redeliver delivered again}
  * @param moved when it was last moved, by the clock of the leader; null if that is not known
  * @param leaseOwner the owner of its lease, or null if it is not leased
  * @param leaseExpires from when another owner can take the lease, or null if it is not leased

@@ -41,6 +41,9 @@ final class LeasedLog {
 
     private long lastBoundary;
 
+    /** The offset of the redelivery that is under way or has failed, or -1. */
+    private long redelivering = -1;
+
     LeasedLog(
             Walnut walnut,
             AdminCalls.Leased taken,
@@ -86,7 +89,7 @@ final class LeasedLog {
             BatchProcessor.Call call = processor.call();
             reports.add(
                     name(),
-                    call == null ? processor.cursor() : call.offset(),
+                    call != null ? call.offset() : redelivering >= 0 ? redelivering : processor.cursor(),
                     call == null ? 0 : call.records(),
                     failure.getClass().getSimpleName(),
                     DeadLetter.describe(failure));
@@ -129,31 +132,42 @@ final class LeasedLog {
 
     private void redeliver() throws Exception {
         while (hasRedeliveries && isWorking()) {
+            long finishedEnd = 0;
             for (long offset : renew().redeliveries()) {
-                if (isWorking()) {
-                    redeliver(offset);
+                if (isWorking() && offset >= finishedEnd) {
+                    redelivering = offset;
+                    finishedEnd = redeliver(offset);
+                    redelivering = -1;
                 }
             }
         }
     }
 
-    private void redeliver(long offset) throws Exception {
+    /** Returns the offset after the record, or after the gap in which it lies. */
+    private long redeliver(long offset) throws Exception {
         StoredRecord record;
         try (LogReader one = walnut.read(name(), ReadOptions.from(offset).max(1))) {
             record = one.next();
-        } catch (WalnutException.OffsetTrimmed | WalnutException.ChecksumMismatch e) {
-            if (e instanceof WalnutException.ChecksumMismatch damage && !damage.isLossAccepted()) {
+        } catch (WalnutException.OffsetTrimmed e) {
+            return skipRedeliveries(offset, e.startOffset(), e);
+        } catch (WalnutException.ChecksumMismatch e) {
+            if (!e.isLossAccepted()) {
                 throw e;
             }
-            processor.skipRedelivery(offset);
-            onFailure.accept(e);
-            return;
+            return skipRedeliveries(offset, e.endOffset(), e);
         }
         if (record != null && record.offset() == offset) {
             processor.redeliver(record);
         } else {
-            processor.skipRedelivery(offset); // a compaction has removed it
+            processor.skipRedeliveries(offset, offset + 1); // a compaction has removed it
         }
+        return offset + 1;
+    }
+
+    private long skipRedeliveries(long offset, long endOffset, WalnutException gap) {
+        processor.skipRedeliveries(offset, endOffset);
+        onFailure.accept(gap);
+        return endOffset;
     }
 
     private AdminCalls.Leased renew() {
@@ -227,21 +241,19 @@ final class LeasedLog {
         }
     }
 
-    /** Extends the lease, stores the progress of a running handler, and stops the work if either fails. */
+    /**
+     * Extends the lease, stores the progress of a running handler, and stops the work if either fails. A handler keeps the lease even after
+     * a stop, or another worker would get its record while it runs.
+     */
     CompletableFuture<?> extend() {
-        return orStop(() -> {
+        if (!isWorking() && !processor.isCalling()) {
+            return CompletableFuture.completedFuture(null);
+        }
+        Runnable extend = () -> {
             AdminCalls.Leased unused = renew();
             processor.storeFinishedBesideCall();
-        });
-    }
-
-    /** Stores the progress of a running handler, which may outlast its program. */
-    CompletableFuture<?> storeProgress() {
-        return orStop(processor::storeFinishedBesideCall);
-    }
-
-    private CompletableFuture<?> orStop(Runnable action) {
-        return walnut.async.run(action).exceptionally(failure -> {
+        };
+        return walnut.async.run(extend).exceptionally(failure -> {
             boolean unexpected = isWorking();
             stop();
             if (unexpected) {

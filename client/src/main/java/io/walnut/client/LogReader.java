@@ -118,7 +118,7 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
 
     /**
      * Waits for the next record, and adds it to {@code records} along with any that have already arrived, up to the limits. Adds nothing if
-     * the reader has reached its end, has only passed offsets that have no record for it, or has received nothing for {@code waitNanos}.
+     * the reader has reached its end, has only passed offsets that have no record for it, or has got no record for {@code waitNanos}.
      */
     void takeArrived(List<StoredRecord> records, int maxRecords, int maxBytes, long waitNanos) {
         long bytes = 0;
@@ -135,15 +135,18 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
     }
 
     private @Nullable StoredRecord awaitProgress(long waitNanos) {
+        long beganNanos = clock.nanoTime();
         for (long from = nextOffset; ; ) {
             StoredRecord record = take();
             if (record != null) {
                 return record;
             }
             nextOffset = fetcher.nextOffset();
-            if (nextOffset > from || isAtEnd() || !fetcher.fetch(waitNanos)) {
+            long leftNanos = waitNanos - (clock.nanoTime() - beganNanos); // a heartbeat ends a fetch, but not the wait
+            if (nextOffset > from || isAtEnd() || leftNanos <= 0) {
                 return null;
             }
+            boolean unused = fetcher.fetch(leftNanos);
         }
     }
 

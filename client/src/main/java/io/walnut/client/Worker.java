@@ -19,7 +19,6 @@ import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -296,7 +295,7 @@ public final class Worker implements AutoCloseable {
             } while (awaitNextRound(round));
             leased.values().forEach(LeasedLog::stop);
             Deadline end = Deadline.in(lease, ClientClock.SYSTEM);
-            awaitAll(leased.values().stream().map(LeasedLog::storeProgress));
+            extendLeases();
             for (LeasedLog log : leased.values()) {
                 log.awaitEnd(end);
             }
@@ -325,8 +324,8 @@ public final class Worker implements AutoCloseable {
     /** Extends the leases, and gives up or takes logs until this worker has its share. */
     private void balance(Deadline round) {
         leased.values().removeIf(LeasedLog::hasEnded);
-        awaitAll(working().stream().map(LeasedLog::extend));
-        working().forEach(log -> log.reportIfSlowerThan(SLOW_CALL));
+        extendLeases();
+        leased.values().forEach(log -> log.reportIfSlowerThan(SLOW_CALL));
         Collection<String> all = logs.get();
         knownLogs = all.size();
         forbidden.keySet().retainAll(Set.copyOf(all));
@@ -362,8 +361,9 @@ public final class Worker implements AutoCloseable {
         }
     }
 
-    private static void awaitAll(Stream<CompletableFuture<?>> calls) {
-        CompletableFuture.allOf(calls.toArray(CompletableFuture<?>[]::new)).join();
+    private void extendLeases() {
+        CompletableFuture.allOf(leased.values().stream().map(LeasedLog::extend).toArray(CompletableFuture<?>[]::new))
+                .join();
     }
 
     private boolean take(String log) {

@@ -52,10 +52,12 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -139,6 +141,7 @@ public final class FakeCluster implements AutoCloseable {
     record TailCall(String endpoint, int heartbeatMs) {}
 
     private volatile boolean beating;
+    private volatile boolean sendsHeartbeats;
     private final Set<String> silent = ConcurrentHashMap.newKeySet();
     private final Set<String> cutOff = ConcurrentHashMap.newKeySet();
     private final AtomicReference<@Nullable Runnable> lostAnswer = new AtomicReference<>();
@@ -242,6 +245,11 @@ public final class FakeCluster implements AutoCloseable {
     /** Tails are told to expect heartbeats, which never come. */
     void promiseHeartbeats() {
         beating = true;
+    }
+
+    /** Idle tails get a message without records every few milliseconds. */
+    void sendHeartbeats() {
+        sendsHeartbeats = true;
     }
 
     /** From now on the node answers nothing but appends. */
@@ -837,7 +845,10 @@ public final class FakeCluster implements AutoCloseable {
             try {
                 synchronized (FakeCluster.this) {
                     hears(request.getConsistency());
-                    if (cutOff.contains(endpoint) || silent.contains(endpoint) || !hasNews(request, offset)) {
+                    if (sendsHeartbeats) {
+                        CompletableFuture.delayedExecutor(5, TimeUnit.MILLISECONDS, executor)
+                                .execute(() -> follow(request, offset, client));
+                    } else if (cutOff.contains(endpoint) || silent.contains(endpoint) || !hasNews(request, offset)) {
                         waitingTails.add(() -> followIfChanged(request, offset, client));
                     } else {
                         executor.execute(() -> follow(request, offset, client));

@@ -12,6 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -173,6 +174,19 @@ class LogReaderTest {
             }
             assertThat(read).extracting(StoredRecord::offset).isEqualTo(0L);
             assertThat(tailed).extracting(StoredRecord::offset).isEqualTo(1L);
+        }
+    }
+
+    /** A worker looks for redeliveries between two such waits. */
+    @Test
+    @Timeout(30)
+    void heartbeatsDoNotProlongAWaitForRecords() {
+        cluster.sendHeartbeats();
+        try (Walnut real = cluster.client().build();
+                LogReader tail = real.tail("log", 0)) {
+            List<StoredRecord> records = new ArrayList<>();
+            tail.takeArrived(records, 1, 1, Duration.ofMillis(500).toNanos());
+            assertThat(records).isEmpty();
         }
     }
 

@@ -49,7 +49,9 @@ final class AppendMessages {
                 optional(move.hasExpectedOffset(), move.getExpectedOffset()),
                 move.getLeaseEpoch(),
                 move.getDeadLetter(),
-                optional(move.hasRedeliveredOffset(), move.getRedeliveredOffset()),
+                move.hasRedeliveredOffset()
+                        ? new CursorUpdate.Redelivered(move.getRedeliveredOffset(), move.getRedeliveredEnd())
+                        : null,
                 move.getLogId());
     }
 

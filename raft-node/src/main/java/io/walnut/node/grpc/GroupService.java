@@ -84,7 +84,8 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                             .setEndOffset(position.endOffset())
                             .setLag(position.lag())
                             .setLagMs(position.lagMs())
-                            .setMember(position.member()));
+                            .setMember(position.member())
+                            .setToRedeliver(position.toRedeliver()));
             failures.of(CallContexts.current(), group)
                     .forEach(failure -> response.addFailuresBuilder()
                             .setLog(failure.log())

@@ -226,9 +226,11 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
             LogDescription log = logs.describe(CallContexts.current(), request.getName(), consistency);
             var details = LogMessages.details(log, service.environment().millis()).toBuilder();
             if (request.getWithLagTimes()) {
-                details.getCursorsBuilderList()
-                        .forEach(cursor -> cursor.setLagMs(
-                                service.lag().lagMs(log.details().info(), cursor.getOffset())));
+                for (int i = 0; i < log.cursors().size(); i++) {
+                    long lagMs = service.lag()
+                            .lagMs(log.details().info(), log.cursors().get(i).state());
+                    details.getCursorsBuilder(i).setLagMs(lagMs);
+                }
             }
             return DescribeLogResponse.newBuilder()
                     .setLog(LogMessages.protocol(log.details().info()))

@@ -276,7 +276,8 @@ public final class GroupOperations {
                 unread.ageMs(replica.environment().millis()),
                 member,
                 null,
-                unread.records());
+                unread.records(),
+                cursor.redeliveries().offsets());
     }
 
     private ConsumerGroup.Position position(LogInfo log, String name, QueueOperations.Status status) {
@@ -292,7 +293,8 @@ public final class GroupOperations {
                 replica.backlogs()
                         .dueJobs(
                                 log, name, status.queue(), replica.environment().millis())
-                        .records());
+                        .records(),
+                0);
     }
 
     /** A Kafka group has no offset in a partition that it has not read yet, but would read it from wherever its client chooses. */

@@ -188,6 +188,39 @@ class WorkerBatchesTest extends WithNode {
     }
 
     @Test
+    void aRebalanceDoesNotTakeALogFromARunningHandler() throws Exception {
+        walnut.createLog(dead);
+        List<String> logs = List.of(in, dead);
+        logs.forEach(log -> walnut.append(log, Record.of(KEY)));
+        List<String> calls = new CopyOnWriteArrayList<>();
+        var released = new CountDownLatch(1);
+        Worker.RecordHandler slow = (log, _) -> {
+            calls.add(log);
+            released.await();
+            return List.of();
+        };
+        Duration lease = Duration.ofSeconds(3);
+        try (Worker first = walnut.worker(in, logs).lease(lease).startForEach(slow)) {
+            await("both calls", () -> calls.size() == 2);
+            try (Worker _ = walnut.worker(in, logs).lease(lease).startForEach(slow)) {
+                await("the rebalance", () -> first.logs().size() == 1);
+                String given = first.logs().contains(in) ? dead : in;
+                Instant later = Instant.now().plus(lease.multipliedBy(2));
+                await(
+                        "extensions",
+                        () -> Objects.requireNonNull(
+                                        walnut.cursors(given).getFirst().leaseExpires())
+                                .isAfter(later));
+                released.countDown();
+                await(
+                        "both records",
+                        () -> walnut.groups().describe(in).summary().lag() == 0);
+            }
+        }
+        assertThat(calls).containsExactlyInAnyOrder(in, dead);
+    }
+
+    @Test
     void aPartitionThatIsAddedWhileItsWorkersAreStoppedShowsItsLag() {
         PartitionedLog topic = walnut.partitioned("grows");
         topic.create(1, LogSettings.KEEP_ALL);

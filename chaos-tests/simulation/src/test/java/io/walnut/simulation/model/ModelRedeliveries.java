@@ -88,7 +88,9 @@ public final class ModelRedeliveries {
     }
 
     void finish(Settlement finished) {
-        waiting(finished.logId(), finished.queue()).remove(finished.from());
+        waiting(finished.logId(), finished.queue())
+                .subSet(finished.from(), finished.to())
+                .clear();
     }
 
     /** "A seek cancels the redeliveries that are waiting." A worker that moves back gets the later records anyway. */

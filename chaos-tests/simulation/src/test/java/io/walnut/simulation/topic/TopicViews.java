@@ -155,8 +155,11 @@ public final class TopicViews implements Activity {
                                             .max()
                                             .orElseThrow()));
                     Map<String, Long> lags = new TreeMap<>();
-                    logs.forEach(log -> log.cursors.forEach(
-                            (cursor, offset) -> lags.merge(cursor, ModelTopic.recordsFrom(log, offset), Long::sum)));
+                    logs.forEach(log -> log.cursors.forEach((cursor, offset) -> lags.merge(
+                            cursor,
+                            ModelTopic.recordsFrom(log, offset)
+                                    + model.redeliveries.of(log, cursor).size(),
+                            Long::sum)));
                     same(rule, found.topic.lagByGroup(), lags);
                     same(rule, found.topic.settings(), settingsOf(logs));
                 });

@@ -14,6 +14,7 @@ import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.state.CursorState;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -146,7 +147,7 @@ public final class Describing implements Activity {
                     service.producers().list(call, info);
             Optional<ReadOperations.TimedOffset> highest = service.reads()
                     .findHighestRecordTime(call, info, service.reads().stableOffset(info));
-            long lagMs = service.lag().lagMs(info, offset);
+            long lagMs = service.lag().lagMs(info, CursorState.at(offset));
             return () -> {
                 ModelLog log = model.log(info.id());
                 List<ModelRecord> readable = log.live()

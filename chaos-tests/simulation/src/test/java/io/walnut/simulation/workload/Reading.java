@@ -367,9 +367,12 @@ public final class Reading implements Activity {
                     .forEach(cursor -> check(
                             cursor.lag()
                                     == log.live()
-                                            .filter(record -> record.offset
-                                                    >= cursor.state().offset())
-                                            .count(),
+                                                    .filter(record -> record.offset
+                                                            >= cursor.state().offset())
+                                                    .count()
+                                            + model.redeliveries
+                                                    .of(log, cursor.name())
+                                                    .size(),
                             "a lag agrees with a scan",
                             () -> name + " " + cursor));
         }

@@ -124,7 +124,7 @@ public final class Redelivering implements Activity {
                 OptionalLong.of(lease.offset()),
                 lease.epoch(),
                 false,
-                OptionalLong.of(offset),
+                new CursorUpdate.Redelivered(offset, log.startOffset()),
                 log.id());
         worker.say("finishes offset " + offset + " of " + log.name() + " with " + result + " in " + output);
         worker.call(

@@ -20,6 +20,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -153,7 +155,7 @@ public final class GroupCommand implements Runnable {
         private static final List<String> MEMBER = List.of("member", "alive", "client");
         private static final List<String> FAILURE = List.of("failing_log", "offset", "records", "since", "error");
         private static final List<String> POSITION =
-                List.of("log", "offset", "end_offset", "lag", "lag_seconds", "member");
+                List.of("log", "offset", "end_offset", "lag", "lag_seconds", "member", "to_redeliver");
 
         @Parameters(paramLabel = "GROUP", description = GROUP)
         String name;
@@ -183,7 +185,8 @@ public final class GroupCommand implements Runnable {
                             at.endOffset(),
                             at.lag(),
                             at.lagTime().toSeconds(),
-                            at.member()))
+                            at.member(),
+                            at.toRedeliver()))
                     .toList();
             var failures = group.failures().stream()
                     .map(at -> row(
@@ -214,18 +217,34 @@ public final class GroupCommand implements Runnable {
             if (!failures.isEmpty()) {
                 terminal.print("");
                 client.output.print(terminal, FAILURE, failures);
+                if (group.failures().getFirst().records() > 0) {
+                    suggestRead(group.failures().getFirst());
+                }
             }
             if (!letters.isEmpty()) {
                 terminal.print("");
                 client.output.print(terminal, NewestLetters.COLUMNS, letters);
-                terminal.print("");
-                for (String log : group.summary().deadLetterLogs()) {
-                    String name = group.summary().name();
-                    terminal.print("To deliver these records again, once their cause is fixed: walnut group redeliver "
-                            + (name.startsWith("-") || log.startsWith("-") ? "-- " : "")
-                            + ShellWord.of(name) + " " + log);
+                if (group.summary().lettersToReplay() > 0) {
+                    suggestRedelivery(group.summary());
                 }
-                terminal.flush();
+            }
+            terminal.flush();
+        }
+
+        private void suggestRead(ConsumerGroups.Failure at) throws IOException {
+            terminal.print("");
+            terminal.print(
+                    (at.records() == 1 ? "To see the record" : "To see the records, of which any may be the cause")
+                            + ": walnut read --from " + at.offset() + " --max " + at.records() + " -o jsonl "
+                            + (at.log().startsWith("-") ? "-- " : "") + at.log());
+        }
+
+        private void suggestRedelivery(ConsumerGroups.Summary group) throws IOException {
+            terminal.print("");
+            for (String log : group.deadLetterLogs()) {
+                terminal.print("To deliver the new letters again, once their cause is fixed: walnut group redeliver "
+                        + (group.name().startsWith("-") || log.startsWith("-") ? "-- " : "")
+                        + ShellWord.of(group.name()) + " " + log);
             }
         }
     }
@@ -262,6 +281,7 @@ public final class GroupCommand implements Runnable {
         protected void run(Walnut walnut) throws IOException {
             ConsumerGroups groups = walnut.groups();
             String group = fullName(groups, name, terminal);
+            List<ConsumerGroups.Position> before = groups.describe(group).positions();
             List<ConsumerGroups.Move> moves = dryRun ? groups.planSeek(group, log, to) : groups.seek(group, log, to);
             client.output.print(
                     terminal,
@@ -274,6 +294,16 @@ public final class GroupCommand implements Runnable {
                                     move.to(),
                                     move.lag()))
                             .toList());
+            Set<String> moved = moves.stream().map(ConsumerGroups.Move::log).collect(Collectors.toSet());
+            long cancelled = before.stream()
+                    .filter(at -> moved.contains(at.log()))
+                    .mapToLong(ConsumerGroups.Position::toRedeliver)
+                    .sum();
+            if (cancelled > 0) {
+                terminal.err()
+                        .println("walnut: this seek cancels the redelivery of " + cancelled
+                                + " records; their dead letters remain");
+            }
             if (dryRun) {
                 terminal.err().println("walnut: this was a dry run; nothing has changed");
             }

@@ -1,6 +1,7 @@
 package io.walnut.cli.group;
 
 import io.walnut.cli.group.LetterOrigins.BadLetterException;
+import io.walnut.cli.output.BadInputException;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.ConsumerGroups;
 import io.walnut.client.DeadLetter;
@@ -8,6 +9,7 @@ import io.walnut.client.LogDetails;
 import io.walnut.client.LogInfo;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
+import io.walnut.text.Printable;
 import io.walnut.text.ShellWord;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -32,12 +34,24 @@ final class GroupRedeliverCommand extends LetterCommand {
 
     @Override
     protected void run(Walnut walnut) throws IOException {
-        List<LogDetails> logs = letterLogs(walnut);
+        ConsumerGroups.Summary found = walnut.groups().describe(group).summary();
+        if (found.topics().contains(letters) && !found.deadLetterLogs().contains(letters)) {
+            throw new BadInputException("group '" + Printable.of(group) + "' reads '" + letters
+                    + "'; expected the log with its dead letters"
+                    + found.deadLetterLogs().stream()
+                            .findFirst()
+                            .map(log -> ", such as '" + log + "'")
+                            .orElse(""));
+        }
+        passesOtherGroups = found.deadLetterLogs().contains(letters);
         var origins = new LetterOrigins(walnut, group, letters, named);
-        boolean isQueue = walnut.groups().describe(group).summary().kind() == ConsumerGroups.Kind.QUEUE;
-        run(logs.stream()
+        boolean isQueue = found.kind() == ConsumerGroups.Kind.QUEUE;
+        long requested = run(letterLogs(walnut).stream()
                 .map(log -> new Redelivery(walnut, origins, log, isQueue))
                 .toList());
+        if (requested > 0 && !dryRun && !isQueue && found.aliveMembers() == 0) {
+            warn("no worker of this group is running; they get the records when they start");
+        }
     }
 
     @Override
@@ -75,7 +89,7 @@ final class GroupRedeliverCommand extends LetterCommand {
                     .isEmpty()) {
                 throw new BadLetterException(
                         "its record in log '" + letter.log() + "' is gone, or you may not read it",
-                        "append the letter's copy with 'walnut group replay', or pass over such letters with --skip");
+                        "append the letter's copy to another log with 'walnut group replay --to', or pass over such letters with --skip");
             }
             if (count == STEP_RECORDS) {
                 flush(stored.offset());

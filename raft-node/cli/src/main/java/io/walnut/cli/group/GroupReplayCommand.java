@@ -43,7 +43,7 @@ final class GroupReplayCommand extends LetterCommand {
     @Option(
             names = "--force",
             description = "Replay even into a log that is compacted or has other consumers. Includes --skip, except for"
-                    + " the letters that --log would allow.")
+                    + " the letters that --log would allow, and those that would change a history.")
     boolean force;
 
     private long unchecked;
@@ -79,7 +79,7 @@ final class GroupReplayCommand extends LetterCommand {
             throw new BadInputException("--to names the dead-letter log itself; expected another log");
         }
         var origins = new LetterOrigins(walnut, group, letters, named);
-        run(logs.stream()
+        long _ = run(logs.stream()
                 .map(log -> new LogReplay(walnut, origins, log, target))
                 .toList());
         if (unchecked > 0) {
@@ -150,8 +150,8 @@ final class GroupReplayCommand extends LetterCommand {
                             destination, log -> walnut.details(log).settings().indexKeys())) {
                 throw new BadLetterException(
                         "log '" + original.target
-                                + "' keeps the history of its keys, which would then have the record twice",
-                        "use 'walnut group redeliver', replay into another log with --to, or pass over such letters with --skip");
+                                + "' keeps the history of its keys, which would then have the record twice or out of order",
+                        "use 'walnut group redeliver' while the log has the record, replay into another log with --to, or pass over such letters with --skip");
             }
         }
 

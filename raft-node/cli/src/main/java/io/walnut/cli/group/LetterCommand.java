@@ -55,6 +55,9 @@ abstract class LetterCommand extends ClientCommand {
     @Option(names = "--dry-run", description = "Count the letters for each log, and change nothing.")
     boolean dryRun;
 
+    /** Whether to move the cursor even if all new letters are those of other groups, which count as this group's until then. */
+    boolean passesOtherGroups;
+
     private final String verb;
     private final Map<String, Long> targets = new TreeMap<>();
     private @Nullable String otherGroup;
@@ -72,8 +75,8 @@ abstract class LetterCommand extends ClientCommand {
         return Partitions.orLog(walnut, letters).stream().map(walnut::details).toList();
     }
 
-    /** Runs the passes, and prints what they have done. */
-    final void run(List<? extends Pass> passes) throws IOException {
+    /** Runs the passes, prints what they have done, and returns the number of letters that they have used. */
+    final long run(List<? extends Pass> passes) throws IOException {
         try {
             for (Pass pass : passes) {
                 pass.run();
@@ -109,6 +112,7 @@ abstract class LetterCommand extends ClientCommand {
                         ? Joiner.on(", ").withKeyValueSeparator("=").join(targets)
                         : targets);
         client.output.print(terminal, fields);
+        return done;
     }
 
     final void warn(String text) {
@@ -151,7 +155,7 @@ abstract class LetterCommand extends ClientCommand {
                 }
             }
             flush(log.stableOffset());
-            if (skipped > 0 && position < log.stableOffset() && !dryRun) {
+            if ((skipped > 0 || passesOtherGroups) && position < log.stableOffset() && !dryRun) {
                 List<Appended> _ = walnut.appendAll(List.of(), move(log.stableOffset()));
             }
         }

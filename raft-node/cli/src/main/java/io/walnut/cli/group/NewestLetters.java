@@ -15,6 +15,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,14 +24,15 @@ import org.jspecify.annotations.Nullable;
 
 /** Finds the newest dead letters of a group, with their reasons. */
 final class NewestLetters {
-    static final List<String> COLUMNS = List.of("failed", "log", "offset", "attempts", "reason");
+    static final List<String> COLUMNS = List.of("failed", "log", "offset", "attempts", "new", "reason");
 
     private static final int LISTED = 10;
 
     /** How many records are searched at the end of each dead-letter log. Some of them may belong to other groups. */
     private static final int SEARCHED = 100;
 
-    private record Found(long offset, Instant time, DeadLetter letter) {}
+    /** @param isNew false once a redelivery or a replay has passed it */
+    private record Found(long offset, Instant time, DeadLetter letter, boolean isNew) {}
 
     private NewestLetters() {}
 
@@ -40,8 +42,14 @@ final class NewestLetters {
         for (String name : group.deadLetterLogs()) {
             PartitionedLog log = walnut.partitioned(name);
             try (TopicReader reader = log.read(log.offsets(OffsetSelector.last(SEARCHED)))) {
+                Map<String, Long> passed = new HashMap<>();
                 for (TopicRecord next = reader.next(); next != null; next = reader.next()) {
-                    parse(next)
+                    long firstNew = passed.computeIfAbsent(
+                            next.log(),
+                            partition -> walnut.details(partition)
+                                    .cursors()
+                                    .getOrDefault(LetterCommand.CURSOR_PREFIX + group.name(), 0L));
+                    parse(next, firstNew)
                             .filter(each -> each.letter.group().equals(group.name()))
                             .ifPresent(found::add);
                 }
@@ -62,10 +70,11 @@ final class NewestLetters {
                 .toList();
     }
 
-    private static Optional<Found> parse(TopicRecord stored) {
+    private static Optional<Found> parse(TopicRecord stored, long firstNew) {
         StoredRecord record = stored.record();
         try {
-            return Optional.of(new Found(record.offset(), record.timestamp(), DeadLetter.of(record)));
+            return Optional.of(
+                    new Found(record.offset(), record.timestamp(), DeadLetter.of(record), record.offset() >= firstNew));
         } catch (IllegalArgumentException notALetter) {
             return Optional.empty();
         }
@@ -78,6 +87,7 @@ final class NewestLetters {
         row.put("log", found.letter.log());
         row.put("offset", found.letter.offset());
         row.put("attempts", found.letter.attempts());
+        row.put("new", found.isNew);
         row.put("reason", found.letter.error());
         return row;
     }

@@ -176,6 +176,11 @@ class RedeliveryTest {
         }
         walnut.append("many", record("new"));
         assertThat(group("many").lag()).isEqualTo(count + 1);
+        assertThat(walnut.cursors("many").getFirst().lag()).isEqualTo(count + 1);
+        assertThat(ports.cli("group describe many")
+                        .at("/positions/0/to_redeliver")
+                        .asInt())
+                .isEqualTo(count);
 
         List<Long> seen = new CopyOnWriteArrayList<>();
         try (Worker _ = walnut.worker("many", "many").startForEach((_, record) -> {
@@ -201,17 +206,21 @@ class RedeliveryTest {
                 .singleElement()
                 .matches(failure -> failure.offset() == 0 && failure.error().contains("still a bug"));
 
-        ports.cli("", "group seek blocks end");
+        assertThat(ports.cli("", "group describe blocks"))
+                .contains("walnut read --from 0 --max 1 -o jsonl blocks")
+                .doesNotContain("group redeliver");
+
+        assertThat(ports.run("", "group seek blocks end").err()).contains("cancels the redelivery of 1 records");
         assertThat(group("blocks").lag()).isZero();
         assertThat(walnut.groups().describe("blocks").failures()).isEmpty();
     }
 
     @Test
     void aWorkerReportsARecordThatIsTrimmedWhileItWaits() throws Exception {
-        create("late", LogSettings.KEEP_ALL, "gone", "kept");
+        create("late", LogSettings.KEEP_ALL, "gone", "gone too", "kept");
         failAll("late");
         ports.cli(redeliver("late"));
-        walnut.trim("late", 1);
+        walnut.trim("late", 2);
         List<Object> seen = new CopyOnWriteArrayList<>();
         try (Worker _ = worker("late")
                 .onFailure((_, e) -> seen.add(e.getClass()))
@@ -222,6 +231,28 @@ class RedeliveryTest {
             await(() -> group("late").lag() == 0);
         }
         assertThat(seen).containsExactly(WalnutException.OffsetTrimmed.class, "kept");
+    }
+
+    @Test
+    void theLettersOfOtherGroupsArePassed() throws Exception {
+        create("shared", LogSettings.KEEP_ALL, "poison");
+        failAll("shared");
+        assertThat(ports.run("", "group redeliver shared shared").err()).contains("such as 'shared.dead'");
+        assertThat(ports.cli("group describe shared").at("/letters/0/new").asBoolean())
+                .isTrue();
+        assertThat(ports.run("", redeliver("shared")).err()).contains("no worker of this group is running");
+        assertThat(ports.cli("group describe shared").at("/letters/0/new").asBoolean(true))
+                .isFalse();
+
+        try (Worker _ = walnut.worker("another", "shared")
+                .deadLetters("shared.dead", 1)
+                .start((_, _) -> {
+                    throw new IOException("another bug");
+                })) {
+            await(() -> group("shared").lettersToReplay() == 1);
+        }
+        assertThat(ports.cli(redeliver("shared")).path("redelivered").asInt()).isZero();
+        assertThat(group("shared").lettersToReplay()).isZero();
     }
 
     @Test

@@ -97,7 +97,7 @@ record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag, De
                         .put("name", cursor.name())
                         .put("offset", cursor.state().offset())
                         .put("lag", cursor.lag())
-                        .put("lag_ms", lag.lagMs(details.info(), cursor.state().offset()))
+                        .put("lag_ms", lag.lagMs(details.info(), cursor.state()))
                         .put("moved_ms", cursor.state().movedMs()));
         markIfStale(reads, answer);
     }

@@ -286,8 +286,8 @@ public final class AppendOperations {
         List<Settlement> settlements = new ArrayList<>();
         for (CursorUpdate update : updates) {
             LogInfo log = expected.find(call, update.log(), update.logId());
-            if (updates.size() == 1 && update.redelivered().isPresent()) {
-                settlements.add(update.toSettlement(log));
+            if (updates.size() == 1 && update.redelivered() != null) {
+                settlements.add(update.toSettlement(log, update.redelivered()));
             } else {
                 lookup.requireReadable(call, log, update.offset());
                 moves.add(update.toMove(log));

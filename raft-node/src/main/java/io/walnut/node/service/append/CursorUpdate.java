@@ -6,6 +6,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Settlement;
 import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A request to move a cursor.
@@ -13,7 +14,7 @@ import java.util.OptionalLong;
  * @param expectedOffset where the cursor must be before the move
  * @param leaseEpoch the epoch of the caller's lease, or {@link Command#NO_EPOCH}
  * @param deadLetter whether the caller gives up a record with this move, and appends its dead letter in the same call
- * @param redelivered the offset of a record that was delivered again, and that this update finishes instead of moving the cursor
+ * @param redelivered if not null, this update finishes redeliveries instead of moving the cursor
  * @param logId the id that the log must have, or {@link Command#ANY_LOG}
  */
 public record CursorUpdate(
@@ -23,30 +24,32 @@ public record CursorUpdate(
         OptionalLong expectedOffset,
         long leaseEpoch,
         boolean deadLetter,
-        OptionalLong redelivered,
+        @Nullable Redelivered redelivered,
         long logId) {
     /** The encoded size of a cursor move, without the name of the cursor. */
     public static final int MOVE_BYTES = 34;
 
+    /** A record that was delivered again. The later ones below {@code endOffset} are finished with it. */
+    public record Redelivered(long offset, long endOffset) {}
+
     public CursorUpdate(String log, String cursor, long offset, OptionalLong expectedOffset, long leaseEpoch) {
-        this(log, cursor, offset, expectedOffset, leaseEpoch, false, OptionalLong.empty(), Command.ANY_LOG);
+        this(log, cursor, offset, expectedOffset, leaseEpoch, false, null, Command.ANY_LOG);
     }
 
     public CursorUpdate withLogId(long id) {
         return new CursorUpdate(log, cursor, offset, expectedOffset, leaseEpoch, deadLetter, redelivered, id);
     }
 
-    Settlement toSettlement(LogInfo found) throws ServiceException {
-        long finished = redelivered.orElseThrow();
+    Settlement toSettlement(LogInfo found, Redelivered finished) throws ServiceException {
         ArgumentChecks.checkCursorName(cursor);
-        ArgumentChecks.checkOffset(finished);
-        ArgumentChecks.checkOffset(finished + 1);
+        ArgumentChecks.checkOffset(finished.offset);
+        ArgumentChecks.checkOffset(finished.offset + 1);
         ArgumentChecks.checkLeaseEpoch(leaseEpoch);
         return new Settlement(
                 found.id(),
                 cursor,
-                finished,
-                finished + 1,
+                finished.offset,
+                Math.max(finished.offset + 1, finished.endOffset),
                 leaseEpoch,
                 Settlement.Outcome.REDELIVERED,
                 Settlement.DEFAULT_DURATION,
@@ -55,7 +58,7 @@ public record CursorUpdate(
 
     /** Throws unless a repeat of this update would be refused. */
     public void requireUnrepeatable() throws ServiceException {
-        if (redelivered.isEmpty() && (expectedOffset.isEmpty() || expectedOffset.getAsLong() == offset)) {
+        if (redelivered == null && (expectedOffset.isEmpty() || expectedOffset.getAsLong() == offset)) {
             throw ServiceException.invalid(
                     "a repeated call would take effect again; expected the move of a cursor from a given offset to another one");
         }
@@ -71,7 +74,7 @@ public record CursorUpdate(
     }
 
     private Command.CursorMove toMove(LogInfo found, long target) throws ServiceException {
-        if (redelivered.isPresent()) {
+        if (redelivered != null) {
             throw ServiceException.invalid(
                     "this move finishes a redelivered record; expected it to be the only move of an atomic append");
         }
@@ -83,6 +86,6 @@ public record CursorUpdate(
     }
 
     public boolean isConditional() {
-        return expectedOffset.isPresent() || leaseEpoch != Command.NO_EPOCH || redelivered.isPresent();
+        return expectedOffset.isPresent() || leaseEpoch != Command.NO_EPOCH || redelivered != null;
     }
 }

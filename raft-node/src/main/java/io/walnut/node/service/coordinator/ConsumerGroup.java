@@ -43,6 +43,7 @@ public record ConsumerGroup(String name, Kind kind, List<Member> members, List<P
      * @param member the id of the member that has the log, or empty
      * @param queue null unless the position is that of a queue, whose lag is the number of its unfinished jobs
      * @param due the lag without the jobs that are not due yet
+     * @param toRedeliver the part of the lag that workers are to get again
      */
     public record Position(
             String log,
@@ -53,7 +54,8 @@ public record ConsumerGroup(String name, Kind kind, List<Member> members, List<P
             long lagMs,
             String member,
             @Nullable QueueInfo queue,
-            long due) {}
+            long due,
+            long toRedeliver) {}
 
     public List<QueueInfo> queues() {
         return positions.stream()

@@ -297,7 +297,7 @@ public final class CursorOperations {
         return lease(call, name, logId, cursor, owner, durationMs, epoch, false);
     }
 
-    /** @param wholeTopic whether the other partitions of the log's topic should get the cursor too, now and when they are added */
+    /** Like the other overload. With {@code wholeTopic}, the other partitions get the cursor too, now and when they are added. */
     public Result.Leased lease(
             CallContext call,
             String name,

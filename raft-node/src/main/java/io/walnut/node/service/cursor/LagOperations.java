@@ -8,6 +8,7 @@ import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.state.CursorState;
 import java.time.InstantSource;
 import java.util.Optional;
 
@@ -30,9 +31,9 @@ public final class LagOperations {
         return monitor;
     }
 
-    /** Returns the age of the oldest record from an offset on, in a log that another operation has returned. May read index files. */
-    public long lagMs(LogInfo log, long offset) {
-        return replica.backlogs().from(log, offset).ageMs(clock.millis());
+    /** Returns the age of the oldest record that a cursor has yet to get, in a log that another operation has returned. May read index files. */
+    public long lagMs(LogInfo log, CursorState cursor) {
+        return replica.backlogs().of(log, cursor).ageMs(clock.millis());
     }
 
     /** Returns the latest report, with the logs that the caller may describe. Empty if this node has none. */

@@ -369,8 +369,8 @@ public final class LogOperations {
         LogInfo log = details.info();
         List<LogDescription.CursorLag> cursors = new ArrayList<>();
         replica.cursors(name)
-                .forEach((cursor, state) -> cursors.add(
-                        new LogDescription.CursorLag(cursor, state, replica.recordsFrom(log, state.offset()))));
+                .forEach((cursor, state) ->
+                        cursors.add(new LogDescription.CursorLag(cursor, state, replica.lag(log, state))));
         return new LogDescription(
                 details,
                 replica.logs().policy(log.id()),

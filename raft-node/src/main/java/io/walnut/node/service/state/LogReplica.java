@@ -140,6 +140,11 @@ public interface LogReplica {
     /** Returns the number of records that a log has from an offset on, without those that were trimmed or compacted. */
     long recordsFrom(LogInfo log, long offset);
 
+    /** Returns the number of records from a cursor on, and of those that it is to get again. */
+    default long lag(LogInfo log, CursorState cursor) {
+        return recordsFrom(log, cursor.offset()) + cursor.redeliveries().offsets();
+    }
+
     /** Returns the {@linkplain Transactions#stableOffset stable offset} of a log, but at most the end that {@code log} shows. */
     long stableOffset(LogInfo log);
 

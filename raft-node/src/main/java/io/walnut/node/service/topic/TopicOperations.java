@@ -177,7 +177,7 @@ public final class TopicOperations {
         for (LogInfo log : all) {
             bytes += catalog.sizeBytes(log.name()).orElse(0L);
             replica.cursors(log.name())
-                    .forEach((cursor, state) -> lag.merge(cursor, replica.recordsFrom(log, state.offset()), Long::sum));
+                    .forEach((cursor, state) -> lag.merge(cursor, replica.lag(log, state), Long::sum));
         }
         return new TopicDescription(
                 TopicSummary.of(series, all, replica),

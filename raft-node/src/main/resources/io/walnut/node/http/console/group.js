@@ -120,7 +120,7 @@ function commands(group) {
   const name = quoted(group.name);
   const verb = group.queue?.paused ? 'resume' : 'pause';
   return card('Commands', null, table([['To', ([purpose]) => purpose], ['Run', ([, command]) => h('code', {class: 'data'}, visible(command))]], [
-    ...group.dead_letter_logs.map(log => ['deliver the dead letters again, once their cause is fixed', `walnut group redeliver ${name} ${quoted(log)}`]),
+    ...(group.letters_to_replay > 0 ? group.dead_letter_logs : []).map(log => ['deliver the dead letters again, once their cause is fixed', `walnut group redeliver ${name} ${quoted(log)}`]),
     ...(group.queue ? group.topics.slice(0, 3) : []).map(topic => [`${verb} the queue`, `walnut queue ${verb} ${quoted(topic)} ${name}`]),
     ['see what a move to an hour ago would do; without --dry-run, it moves a stopped group', `walnut group seek ${name} 1h --dry-run`],
   ]));

@@ -31,7 +31,10 @@ public record Settlement(
         DEAD_LETTER,
         /** Takes the attempt back, because the due time of the jobs has not come. */
         DEFER,
-        /** Finishes records that were delivered again to a cursor that is no queue. The receipt is the epoch of its lease. */
+        /**
+         * Finishes the redeliveries of a cursor that is no queue. The first offset must be one of them, and the receipt is the epoch of
+         * the cursor's lease.
+         */
         REDELIVERED
     }
 

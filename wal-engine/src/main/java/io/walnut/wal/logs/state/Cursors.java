@@ -219,7 +219,7 @@ public final class Cursors {
         if (finished.receipt() != cursor.leaseEpoch() || cursor.owner().isEmpty()) {
             return lost(finished.queue(), finished.receipt(), cursor);
         }
-        return cursor.redeliveries().skip(finished.from()) >= finished.to()
+        return cursor.redeliveries().next(finished.from()) == finished.from()
                 ? null
                 : new Refusal(
                         Reason.CURSOR_MOVED,
