@@ -26,6 +26,7 @@ class Outbox {
     void relay() {
         // Otherwise a relay whose machine hangs would keep its locks, and stop all others.
         database.sql("set local idle_in_transaction_session_timeout = '1min'").update();
+        database.sql("set local tcp_user_timeout = '1min'").update();
         List<Row> rows = database.sql("select * from outbox order by position limit 500 for update")
                 .query(Row.class)
                 .list();
