@@ -109,10 +109,25 @@ public final class ConsumerGroups {
      * @param toRedeliver the part of the lag that workers are to get {@linkplain #redeliver again}
      */
     public record Position(
-            String log, long offset, long endOffset, long lag, Duration lagTime, String member, long toRedeliver) {
+            String log,
+            long offset,
+            long endOffset,
+            long lag,
+            Duration lagTime,
+            String member,
+            long toRedeliver,
+            List<Reread> rereads) {
         /** Describes a position without redeliveries. */
         public Position(String log, long offset, long endOffset, long lag, Duration lagTime, String member) {
-            this(log, offset, endOffset, lag, lagTime, member, 0);
+            this(log, offset, endOffset, lag, lagTime, member, 0, List.of());
+        }
+    }
+
+    /** Says that a group was created at an offset, or moved back to it. */
+    public record Reread(long offset, Instant time) {
+        /** Returns whether the group may have processed the record of a dead letter that was written at a time. */
+        public boolean mayHaveProcessed(DeadLetter letter, Instant written) {
+            return letter.offset() >= offset && !written.isAfter(time);
         }
     }
 
@@ -183,7 +198,11 @@ public final class ConsumerGroups {
                                 at.getLag(),
                                 Duration.ofMillis(at.getLagMs()),
                                 at.getMember(),
-                                at.getToRedeliver()))
+                                at.getToRedeliver(),
+                                at.getRereadsList().stream()
+                                        .map(each ->
+                                                new Reread(each.getOffset(), Instant.ofEpochMilli(each.getTimeMs())))
+                                        .toList()))
                         .toList(),
                 answer.getFailuresList().stream()
                         .map(at -> new Failure(

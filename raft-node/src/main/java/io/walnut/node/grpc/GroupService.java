@@ -77,15 +77,7 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                             .setId(member.id())
                             .setAlive(member.alive())
                             .setClient(member.client()));
-            group.positions()
-                    .forEach(position -> response.addPositionsBuilder()
-                            .setLog(position.log())
-                            .setOffset(position.offset())
-                            .setEndOffset(position.endOffset())
-                            .setLag(position.lag())
-                            .setLagMs(position.lagMs())
-                            .setMember(position.member())
-                            .setToRedeliver(position.toRedeliver()));
+            group.positions().forEach(position -> response.addPositions(position(position)));
             failures.of(CallContexts.current(), group)
                     .forEach(failure -> response.addFailuresBuilder()
                             .setLog(failure.log())
@@ -178,6 +170,21 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                     request.getError());
             return ReportFailureResponse.getDefaultInstance();
         });
+    }
+
+    private static DescribeGroupResponse.Position.Builder position(ConsumerGroup.Position position) {
+        var message = DescribeGroupResponse.Position.newBuilder()
+                .setLog(position.log())
+                .setOffset(position.offset())
+                .setEndOffset(position.endOffset())
+                .setLag(position.lag())
+                .setLagMs(position.lagMs())
+                .setMember(position.member())
+                .setToRedeliver(position.toRedeliver());
+        position.rereads()
+                .forEach(reread ->
+                        message.addRereadsBuilder().setOffset(reread.offset()).setTimeMs(reread.timeMs()));
+        return message;
     }
 
     private GroupTotals totals(ConsumerGroup group) {

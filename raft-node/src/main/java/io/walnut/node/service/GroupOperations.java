@@ -208,7 +208,7 @@ public final class GroupOperations {
             }
             positions.add(queues.status(log, name)
                     .map(queue -> position(log, name, queue))
-                    .orElseGet(() -> position(log, state, state.isLeased(nowMs) ? state.owner() : "")));
+                    .orElseGet(() -> position(log, name, state, state.isLeased(nowMs) ? state.owner() : "")));
         });
         ConsumerGroup.Kind kind = name.startsWith(ConsumerGroup.KAFKA_PREFIX)
                 ? ConsumerGroup.Kind.KAFKA
@@ -260,12 +260,13 @@ public final class GroupOperations {
                         .sorted(BY_PARTITION)
                         .map(log -> position(
                                 log,
+                                name,
                                 CursorState.at(state.offsets().getOrDefault(log.name(), 0L)),
                                 state.owners().getOrDefault(log.name(), "")))
                         .toList());
     }
 
-    private ConsumerGroup.Position position(LogInfo log, CursorState cursor, String member) {
+    private ConsumerGroup.Position position(LogInfo log, String name, CursorState cursor, String member) {
         Backlogs.Unread unread = replica.backlogs().of(log, cursor);
         return new ConsumerGroup.Position(
                 log.name(),
@@ -277,7 +278,8 @@ public final class GroupOperations {
                 member,
                 null,
                 unread.records(),
-                cursor.redeliveries().offsets());
+                cursor.redeliveries().offsets(),
+                replica.backlogs().rereads(log.id(), name));
     }
 
     private ConsumerGroup.Position position(LogInfo log, String name, QueueOperations.Status status) {
@@ -294,7 +296,8 @@ public final class GroupOperations {
                         .dueJobs(
                                 log, name, status.queue(), replica.environment().millis())
                         .records(),
-                0);
+                0,
+                replica.backlogs().rereads(log.id(), name));
     }
 
     /** A Kafka group has no offset in a partition that it has not read yet, but would read it from wherever its client chooses. */

@@ -3,9 +3,11 @@ package io.walnut.simulation.model;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Settlement;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.state.Reread;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -95,8 +97,25 @@ public final class ModelRedeliveries {
 
     /** "A seek cancels the redeliveries that are waiting." A worker that moves back gets the later records anyway. */
     void moved(Command.CursorMove move) {
+        if (move.offset() >= 0
+                && move.offset() < model.log(move.logId()).cursors.getOrDefault(move.cursor(), 0L)) {
+            movedBack(move.logId(), move.cursor(), move.offset());
+        }
         waiting(move.logId(), move.cursor())
                 .removeIf(offset -> move.leaseEpoch() == Command.NO_EPOCH || offset >= move.offset());
+    }
+
+    /** A letter is refused "if the group has been moved back over a record since its letter". Bug: seek-leaves-letters-valid. */
+    private void movedBack(long logId, String group, long offset) {
+        long lastAppendMs = model.replica.logs().describe(logId).orElseThrow().lastAppendMs();
+        List<Reread> found = model.replica.backlogs().rereads(logId, group);
+        check(
+                model.version() < StateVersion.REDELIVERIES
+                        || found.stream()
+                                .anyMatch(reread -> reread.offset() <= offset
+                                        && (reread.timeMs() >= lastAppendMs || model.clocks.totalSlack() > 0)),
+                "a move back outdates the letters that it passes",
+                () -> group + " has " + found + " after a move to " + offset);
     }
 
     void becameQueue(ModelLog log, String group) {

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 
 /** {@code walnut group redeliver GROUP LOG}. */
 @Command(
@@ -28,13 +29,22 @@ import picocli.CommandLine.Command;
             "No log changes, and no other group gets them. Each letter is used once."
         })
 final class GroupRedeliverCommand extends LetterCommand {
+    @Option(
+            names = "--force",
+            description = "Deliver a record even if the group has been moved back over it since its letter.")
+    boolean force;
+
+    private final Map<String, List<ConsumerGroups.Reread>> rereads = new HashMap<>();
+
     GroupRedeliverCommand(Terminal terminal) {
         super(terminal, "redeliver");
     }
 
     @Override
     protected void run(Walnut walnut) throws IOException {
-        ConsumerGroups.Summary found = walnut.groups().describe(group).summary();
+        ConsumerGroups.Description description = walnut.groups().describe(group);
+        description.positions().forEach(at -> rereads.put(at.log(), at.rereads()));
+        ConsumerGroups.Summary found = description.summary();
         if (found.topics().contains(letters) && !found.deadLetterLogs().contains(letters)) {
             throw new BadInputException("group '" + Printable.of(group) + "' reads '" + letters
                     + "'; expected the log with its dead letters"
@@ -90,6 +100,13 @@ final class GroupRedeliverCommand extends LetterCommand {
                 throw new BadLetterException(
                         "its record in log '" + letter.log() + "' is gone, or you may not read it",
                         "append the letter's copy to another log with 'walnut group replay --to', or pass over such letters with --skip");
+            }
+            if (!force
+                    && rereads.getOrDefault(letter.log(), List.of()).stream()
+                            .anyMatch(reread -> reread.mayHaveProcessed(letter, stored.timestamp()))) {
+                throw new BadLetterException(
+                        "the group has been moved back or created anew since, so it may have processed that record",
+                        "pass over such letters with --skip, or add --force to deliver their records anyway");
             }
             if (count == STEP_RECORDS) {
                 flush(stored.offset());

@@ -233,6 +233,44 @@ class RedeliveryTest {
         assertThat(seen).containsExactly(WalnutException.OffsetTrimmed.class, "kept");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"sought", "removed"})
+    void aLetterIsRefusedIfTheGroupHasReadItsRecordAgain(String name) throws Exception {
+        create(name, LogSettings.KEEP_ALL, "first", "second");
+        failAll(name);
+        ports.cli("", name.equals("sought") ? "group seek sought 1" : "group rm removed");
+        try (Worker _ = worker(name).start((_, _) -> List.of())) {
+            await(() -> walnut.cursor(name, name).orElse(0) == 2);
+        }
+        assertThat(ports.run("", redeliver(name) + " --dry-run").err()).contains("may have processed that record");
+        assertThat(ports.cli(redeliver(name) + " --dry-run --force")
+                        .path("to_redeliver")
+                        .asInt())
+                .isEqualTo(2);
+
+        int older = name.equals("sought") ? 1 : 0;
+        assertThat(ports.cli(redeliver(name) + " --skip").path("redelivered").asInt())
+                .isEqualTo(older);
+        assertThat(group(name).lag()).isEqualTo(older);
+        assertThat(group(name).lettersToReplay()).isZero();
+    }
+
+    @Test
+    void aQueueThatWasMovedBackRefusesItsOlderLetters() throws Exception {
+        create("again", LogSettings.KEEP_ALL, "poison");
+        JobQueue queue = walnut.queue("again", "again");
+        queue.create(QueueSettings.DEFAULTS.withDeadLetterLog("again.dead"));
+        for (int letters = 1; letters <= 2; letters++) {
+            ports.cli("", "group seek again start");
+            queue.reject(List.of(queue.take(1, LEASE).getFirst().receipt()), "a bug");
+            long expected = letters;
+            await(() -> walnut.describe("again.dead").endOffset() == expected);
+        }
+        var result = ports.cli(redeliver("again") + " --skip");
+        assertThat(result.path("skipped").asInt()).isOne();
+        assertThat(result.path("redelivered").asInt()).isOne();
+    }
+
     @Test
     void theLettersOfOtherGroupsArePassed() throws Exception {
         create("shared", LogSettings.KEEP_ALL, "poison");

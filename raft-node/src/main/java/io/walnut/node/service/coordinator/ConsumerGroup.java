@@ -3,6 +3,7 @@ package io.walnut.node.service.coordinator;
 import io.walnut.client.GroupState;
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.TopicState;
+import io.walnut.wal.logs.state.Reread;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -55,7 +56,8 @@ public record ConsumerGroup(String name, Kind kind, List<Member> members, List<P
             String member,
             @Nullable QueueInfo queue,
             long due,
-            long toRedeliver) {}
+            long toRedeliver,
+            List<Reread> rereads) {}
 
     public List<QueueInfo> queues() {
         return positions.stream()

@@ -33,6 +33,7 @@ import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.PackTable;
 import io.walnut.wal.logs.state.PendingMarks;
 import io.walnut.wal.logs.state.ProducerCodec;
+import io.walnut.wal.logs.state.Reread;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -67,7 +68,7 @@ import org.jspecify.annotations.Nullable;
  *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
  *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged, 16 queues, 32 topic, 64 superseded,
  *              128 soft-deleted, 256 key scopes, 512 imported state, 1024 indexes keys, 2048 pending marks, 4096 returned, 8192 unusual deletion,
- *              16384 key metadata, 32768 boundaries, 65536 redeliveries
+ *              16384 key metadata, 32768 boundaries, 65536 redeliveries, 131072 rereads
  *            | if deleted: since + 1 v
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
@@ -86,6 +87,7 @@ import org.jspecify.annotations.Nullable;
  *              | switches v | offset v ...
  *            | if boundaries are flagged: last number v | count v | (number v | end offset v | resizes v) ...
  *            | if redeliveries are flagged: count v | (cursor u16 + UTF-8 | ranges as in the policy) ...
+ *            | if rereads are flagged: count v | (cursor u16 + UTF-8 | offset v | time v) ...
  *  packs     see {@link ImagePacks}
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
@@ -152,7 +154,9 @@ public final class Image {
 
     static final int REDELIVERIES = 65536;
 
-    static final int KNOWN_FURTHER_FLAGS = 2 * REDELIVERIES - 1;
+    static final int REREADS = 131072;
+
+    static final int KNOWN_FURTHER_FLAGS = 2 * REREADS - 1;
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -334,7 +338,11 @@ public final class Image {
         List<Map.Entry<String, CursorState>> redelivering = cursors.entrySet().stream()
                 .filter(cursor -> cursor.getValue().redeliveries().size() > 0)
                 .toList();
+        List<Map.Entry<String, Reread>> rereads = log.rereads().entrySet().stream()
+                .flatMap(cursor -> cursor.getValue().stream().map(reread -> Map.entry(cursor.getKey(), reread)))
+                .toList();
         int further = (paged ? PAGED : 0)
+                | (rereads.isEmpty() ? 0 : REREADS)
                 | (redelivering.isEmpty() ? 0 : REDELIVERIES)
                 | (log.queues().isEmpty() ? 0 : QUEUES)
                 | (log.topic().equals(TopicState.SINGLE) ? 0 : TOPIC)
@@ -473,6 +481,14 @@ public final class Image {
             for (Map.Entry<String, CursorState> cursor : redelivering) {
                 putText(out, cursor.getKey());
                 putRanges(out, cursor.getValue().redeliveries());
+            }
+        }
+        if (!rereads.isEmpty()) {
+            putVarint(out, rereads.size());
+            for (Map.Entry<String, Reread> reread : rereads) {
+                putText(out, reread.getKey());
+                putVarint(out, reread.getValue().offset());
+                putVarint(out, reread.getValue().timeMs());
             }
         }
     }

@@ -45,6 +45,7 @@ import io.walnut.wal.logs.state.PackTable;
 import io.walnut.wal.logs.state.PendingMarks;
 import io.walnut.wal.logs.state.ProducerCodec;
 import io.walnut.wal.logs.state.Producers;
+import io.walnut.wal.logs.state.Reread;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
@@ -385,6 +386,14 @@ public final class ImageReader {
         }
         for (long left = (further & Image.REDELIVERIES) != 0 ? in.varint() : 0; left != 0; left--) {
             readRedeliveries(in, log, cursors);
+        }
+        for (long left = (further & Image.REREADS) != 0 ? in.varint() : 0; left != 0; left--) {
+            String cursor = ImageQueues.text(in);
+            var reread = new Reread(in.varint(), in.varint());
+            log.withCursors(all -> {
+                all.addReread(cursor, reread);
+                return null;
+            });
         }
         if ((further & Image.INDEX_KEYS) != 0) {
             log.restorePolicy(log.policy().with(Map.of(LogPolicy.Setting.INDEX_KEYS, 1L)), log.compaction());

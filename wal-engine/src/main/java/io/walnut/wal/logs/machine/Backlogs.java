@@ -9,6 +9,7 @@ import io.walnut.wal.logs.archive.BatchSummary;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.Reread;
 import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Map;
@@ -54,6 +55,17 @@ public final class Backlogs {
     public Map<String, CursorState> cursors(long logId) {
         LogState log = state.byId.get(logId);
         return log == null ? Map.of() : log.cursors();
+    }
+
+    /** Returns where and when a cursor or queue has begun to read, with the times that readers see. */
+    public List<Reread> rereads(long logId, String cursor) {
+        LogState log = state.byId.get(logId);
+        if (log == null || !log.hasExtras()) {
+            return List.of();
+        }
+        return log.withCursors(cursors -> cursors.rereads().getOrDefault(cursor, List.of())).stream()
+                .map(stored -> new Reread(stored.offset(), state.rewinds().visible(stored.timeMs())))
+                .toList();
     }
 
     /** Returns the state of a queue, or empty if the cursor is not a queue. */

@@ -3,6 +3,7 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.CursorMove;
 import io.walnut.wal.logs.command.Command.Lease;
@@ -10,6 +11,7 @@ import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.Cursors;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
+import io.walnut.wal.logs.state.Reread;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -21,9 +23,21 @@ import org.jspecify.annotations.Nullable;
 /** Moves and leases the cursors of logs. Used by the applying thread. */
 final class CursorCommands {
     private final LogsById byId;
+    private final LogStateMachine state;
 
-    CursorCommands(LogsById byId) {
+    CursorCommands(LogsById byId, LogStateMachine state) {
         this.byId = byId;
+        this.state = state;
+    }
+
+    /** Notes that a cursor or queue is created at an offset, or moved back to it. */
+    void reread(LogState log, String cursor, long offset) {
+        if (state.version() >= StateVersion.REDELIVERIES) {
+            log.withCursors(cursors -> {
+                cursors.addReread(cursor, new Reread(offset, state.timeMs()));
+                return null;
+            });
+        }
     }
 
     /** Moves all of these cursors, or returns why none was moved. */
@@ -40,10 +54,17 @@ final class CursorCommands {
             }
         }
         for (CursorMove move : moves) {
-            Objects.requireNonNull(byId.forChange(move.logId())).withCursors(cursors -> {
+            LogState log = Objects.requireNonNull(byId.forChange(move.logId()));
+            boolean isBack = log.withCursors(cursors -> {
+                long before = cursors.all()
+                        .getOrDefault(move.cursor(), CursorState.NEW)
+                        .offset();
                 cursors.move(move, timestampMs);
-                return null;
+                return move.offset() != Command.NO_CURSOR && move.offset() < before;
             });
+            if (isBack) {
+                reread(log, move.cursor(), move.offset());
+            }
         }
         return null;
     }
@@ -107,7 +128,11 @@ final class CursorCommands {
         if (refused != null || log == null) {
             return Objects.requireNonNull(refused);
         }
+        boolean isNew = !log.withCursors(cursors -> cursors.all().containsKey(lease.cursor()));
         CursorState cursor = log.withCursors(cursors -> cursors.lease(lsn, lease, timestampMs));
+        if (isNew) {
+            reread(log, lease.cursor(), 0);
+        }
         return new Result.Leased(cursor.leaseEpoch(), cursor.leaseExpiresMs(), cursor.offset());
     }
 }

@@ -99,8 +99,8 @@ public final class LogStateMachine {
     private final TopicTable topics = new TopicTable(this);
     final TopicCommands topicCommands = new TopicCommands(this);
     final TopicCursors topicCursors = new TopicCursors(this, topicCommands);
-    final CursorCommands cursors = new CursorCommands(byId);
-    final QueueCommands queues = new QueueCommands(byId, topicCursors::queueConfigured);
+    final CursorCommands cursors = new CursorCommands(byId, this);
+    final QueueCommands queues = new QueueCommands(byId, cursors, topicCursors::queueConfigured);
     final AtomicLong batchesInHeap = new AtomicLong();
     private final AccessTable access = new AccessTable();
     final TransactionTable transactions = new TransactionTable(this);
@@ -700,8 +700,13 @@ public final class LogStateMachine {
         if (refused != null) {
             return refused;
         }
+        boolean isBack = offset != Command.NO_CURSOR
+                && offset < log.cursors().getOrDefault(cursor, CursorState.NEW).offset();
         if (!log.commitCursor(cursor, offset)) {
             return CursorCommands.tooMany(log);
+        }
+        if (isBack) {
+            cursors.reread(log, cursor, offset);
         }
         if (offset == Command.NO_CURSOR) {
             topicCursors.removed(log.id, cursor);

@@ -30,8 +30,10 @@ final class QueueCommands {
 
     private final LogsById byId;
     private final BiConsumer<LogState, String> configured;
+    private final CursorCommands cursorCommands;
 
-    QueueCommands(LogsById byId, BiConsumer<LogState, String> configured) {
+    QueueCommands(LogsById byId, CursorCommands cursorCommands, BiConsumer<LogState, String> configured) {
+        this.cursorCommands = cursorCommands;
         this.configured = configured;
         this.byId = byId;
     }
@@ -102,7 +104,9 @@ final class QueueCommands {
             if (!log.queues().containsKey(name)) {
                 CursorState cursor = cursor(log, name);
                 create(log, name, configure.settings(), cursor != null ? cursor.offset() : configure.startOffset());
-                if (cursor != null && cursor.redeliveries().size() > 0) {
+                if (cursor == null) {
+                    cursorCommands.reread(log, name, Math.max(0, configure.startOffset()));
+                } else if (cursor.redeliveries().size() > 0) {
                     Redeliveries.add(log, name, Redeliveries.withRecords(log, cursor.redeliveries()), nowMs);
                 }
             }
@@ -164,7 +168,12 @@ final class QueueCommands {
                 unfinished.add(JobRange.fresh(from, Math.min(wanted.to(i), gaps.next(from))));
             }
         }
-        return change(log.id, reset.queue(), nowMs, (_, queue) -> queue.reset(next, unfinished));
+        return change(log.id, reset.queue(), nowMs, (changed, queue) -> {
+            if (next < queue.nextOffset()) {
+                cursorCommands.reread(changed, reset.queue(), next);
+            }
+            queue.reset(next, unfinished);
+        });
     }
 
     /**

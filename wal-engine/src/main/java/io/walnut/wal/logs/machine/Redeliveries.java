@@ -5,6 +5,7 @@ import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.JobQueue;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
@@ -73,7 +74,9 @@ final class Redeliveries {
 
     static void add(LogState log, String group, OffsetRanges offsets, long nowMs) {
         log.withCursors(all -> {
-            all.redeliver(group, offsets, nowMs);
+            // A cursor that has work to do has not moved, so it may still be stuck.
+            CursorState cursor = Objects.requireNonNull(all.all().get(group));
+            all.redeliver(group, offsets, cursor.firstUnfinished() < log.endOffset() ? cursor.movedMs() : nowMs);
             return null;
         });
     }

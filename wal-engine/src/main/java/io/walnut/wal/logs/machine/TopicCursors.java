@@ -132,7 +132,10 @@ final class TopicCursors {
                         && each.withCursors(cursors -> cursors.hasRoomFor(cursor, 0)))) {
             partitions.stream()
                     .filter(each -> !each.cursors().containsKey(cursor))
-                    .forEach(each -> each.commitCursor(cursor, 0));
+                    .forEach(each -> {
+                        boolean _ = each.commitCursor(cursor, 0);
+                        state.cursors.reread(each, cursor, 0);
+                    });
             entries.store(first, first.topic().withCursor(cursor));
         }
     }

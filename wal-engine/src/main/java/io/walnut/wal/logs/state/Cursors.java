@@ -24,11 +24,15 @@ public final class Cursors {
     /** The heap that a cursor and its entry in the map take, without its name and owner. */
     private static final int CURSOR_BYTES = 96;
 
+    /** The usual heap of the rereads of a cursor, which has one or two. */
+    private static final int REREAD_BYTES = 112;
+
     /** The most heap that a range of redeliveries takes. */
     private static final int RANGE_BYTES = 16;
 
     private final TreeMap<String, CursorState> byName = new TreeMap<>();
     private Map<String, JobQueue> queues = Map.of(); // most logs have none
+    private Map<String, List<Reread>> rereads = Map.of();
     private long heapBytes;
 
     /** Why a cursor was not changed. */
@@ -63,6 +67,21 @@ public final class Cursors {
         if (queues.containsKey(cursor)) {
             queues.remove(cursor);
         }
+        if (rereads.containsKey(cursor)) {
+            rereads.remove(cursor);
+        }
+    }
+
+    /** Returns the rereads of each cursor that has some, the oldest first. */
+    public Map<String, List<Reread>> rereads() {
+        return rereads;
+    }
+
+    public void addReread(String cursor, Reread reread) {
+        if (rereads.isEmpty()) {
+            rereads = new TreeMap<>();
+        }
+        rereads.put(cursor, reread.after(rereads.getOrDefault(cursor, List.of())));
     }
 
     /** Returns the queues, sorted by name. Call {@link #follow} after changing one. */
@@ -126,7 +145,7 @@ public final class Cursors {
 
     /** Returns an estimate of the heap that the cursors take, without the jobs of queues. */
     long heapBytes() {
-        long bytes = heapBytes;
+        long bytes = heapBytes + (long) REREAD_BYTES * rereads.size();
         for (JobQueue queue : queues.values()) {
             bytes += queue.heapBytes();
         }
@@ -287,6 +306,7 @@ public final class Cursors {
                     "redeliveries lie below a cursor that is no queue");
             bytes += heapBytes(cursor.getKey(), cursor.getValue());
         }
+        violations.check(byName.keySet().containsAll(rereads.keySet()), "a reread belongs to a cursor");
         violations.checkWithin(byName.size(), 0, MAX, "a log keeps its limit of cursors");
         violations.checkEqual(heapBytes, bytes, "the heap of cursors is counted");
         queues.forEach((name, queue) -> {

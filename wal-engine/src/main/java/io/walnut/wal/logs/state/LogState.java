@@ -103,6 +103,7 @@ public final class LogState extends BatchIndex {
         Extras copy() {
             Extras own = new Extras();
             cursors.all().forEach(own.cursors::put);
+            cursors.rereads().forEach((name, all) -> all.forEach(reread -> own.cursors.addReread(name, reread)));
             cursors.queues().forEach((name, queue) -> own.cursors.addQueue(name, queue.copy()));
             own.settings = settings;
             own.policy = policy;
@@ -183,6 +184,13 @@ public final class LogState extends BatchIndex {
     /** Returns a copy of the cursors, sorted by name. */
     public synchronized Map<String, CursorState> cursors() {
         return extras == null ? Map.of() : new TreeMap<>(extras.cursors.all());
+    }
+
+    /** Returns a copy of the rereads, sorted by the name of their cursor. */
+    public synchronized Map<String, List<Reread>> rereads() {
+        return extras == null || extras.cursors.rereads().isEmpty()
+                ? Map.of()
+                : new TreeMap<>(extras.cursors.rereads());
     }
 
     /** Returns the queues, sorted by name. The caller must hold the monitor of this log while it uses them. */
