@@ -132,8 +132,9 @@ final class LeasedLog {
 
     private void redeliver() throws Exception {
         while (hasRedeliveries && isWorking()) {
-            long finishedEnd = 0;
-            for (long offset : renew().redeliveries()) {
+            List<Long> offsets = renew().redeliveries();
+            long finishedEnd = offsets.isEmpty() ? 0 : cancelIfCompacted(offsets.get(0));
+            for (long offset : offsets) {
                 if (isWorking() && offset >= finishedEnd) {
                     redelivering = offset;
                     finishedEnd = redeliver(offset);
@@ -141,6 +142,17 @@ final class LeasedLog {
                 }
             }
         }
+    }
+
+    /** The setting may have changed since the request. Returns the offset below which the redeliveries are cancelled. */
+    private long cancelIfCompacted(long first) {
+        if (!walnut.details(name()).settings().compactByKey()) {
+            return 0;
+        }
+        WalnutException reason = ClientErrors.refused("log '" + name()
+                + "' is now compacted by key, so its redeliveries are cancelled; seek back to offset " + first
+                + " instead");
+        return skipRedeliveries(first, processor.cursor(), reason);
     }
 
     /** Returns the offset after the record, or after the gap in which it lies. */
@@ -164,9 +176,9 @@ final class LeasedLog {
         return offset + 1;
     }
 
-    private long skipRedeliveries(long offset, long endOffset, WalnutException gap) {
+    private long skipRedeliveries(long offset, long endOffset, WalnutException reason) {
         processor.skipRedeliveries(offset, endOffset);
-        onFailure.accept(gap);
+        onFailure.accept(reason);
         return endOffset;
     }
 

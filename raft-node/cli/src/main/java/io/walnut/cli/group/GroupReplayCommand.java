@@ -42,8 +42,9 @@ final class GroupReplayCommand extends LetterCommand {
 
     @Option(
             names = "--force",
-            description = "Replay even into a log that is compacted or has other consumers. Includes --skip, except for"
-                    + " the letters that --log would allow, and those that would change a history.")
+            description =
+                    "Replay even into a log that is compacted or has other consumers. Includes --skip, except for"
+                            + " the letters that --log would allow, that would change a history, or that have a malformed due time.")
     boolean force;
 
     private long unchecked;
@@ -258,7 +259,8 @@ final class GroupReplayCommand extends LetterCommand {
                     .reduce((_, last) -> last)
                     .map(header -> DueHeader.parse(ByteBuffer.wrap(header.value())));
         } catch (IllegalArgumentException e) {
-            throw new BadLetterException(String.valueOf(e.getMessage()));
+            throw new BadLetterException(
+                    String.valueOf(e.getMessage()), "no log accepts it, so pass over it with --skip");
         }
     }
 

@@ -233,6 +233,24 @@ class RedeliveryTest {
         assertThat(seen).containsExactly(WalnutException.OffsetTrimmed.class, "kept");
     }
 
+    @Test
+    void aLogThatIsCompactedAfterTheRequestDeliversNothingAgain() throws Exception {
+        create("table", LogSettings.KEEP_ALL, "old", "new");
+        failAll("table");
+        ports.cli(redeliver("table"));
+        walnut.alter("table", LogSettings.KEEP_ALL.withCompactByKey(true));
+        List<Object> seen = new CopyOnWriteArrayList<>();
+        try (Worker _ = worker("table")
+                .onFailure((_, e) -> seen.add(e.getClass()))
+                .startForEach((_, record) -> {
+                    seen.add(text(record));
+                    return List.of();
+                })) {
+            await(() -> !seen.isEmpty() && group("table").lag() == 0);
+        }
+        assertThat(seen).containsExactly(WalnutException.Refused.class);
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"sought", "removed"})
     void aLetterIsRefusedIfTheGroupHasReadItsRecordAgain(String name) throws Exception {
