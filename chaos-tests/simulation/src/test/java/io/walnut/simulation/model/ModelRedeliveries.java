@@ -98,14 +98,14 @@ public final class ModelRedeliveries {
     /** "A seek cancels the redeliveries that are waiting." A worker that moves back gets the later records anyway. */
     void moved(Command.CursorMove move) {
         if (move.offset() >= 0
-                && move.offset() < model.log(move.logId()).cursors.getOrDefault(move.cursor(), 0L)) {
+                && move.offset() < model.log(move.logId()).cursors.getOrDefault(move.cursor(), Long.MAX_VALUE)) {
             movedBack(move.logId(), move.cursor(), move.offset());
         }
         waiting(move.logId(), move.cursor())
                 .removeIf(offset -> move.leaseEpoch() == Command.NO_EPOCH || offset >= move.offset());
     }
 
-    /** A letter is refused "if the group has been moved back over a record since its letter". Bug: seek-leaves-letters-valid. */
+    /** A letter is refused "if the group has been moved back over a record since its letter, or removed and started again". Bug: seek-leaves-letters-valid. */
     private void movedBack(long logId, String group, long offset) {
         long lastAppendMs = model.replica.logs().describe(logId).orElseThrow().lastAppendMs();
         List<Reread> found = model.replica.backlogs().rereads(logId, group);

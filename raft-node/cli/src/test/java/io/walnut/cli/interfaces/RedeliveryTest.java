@@ -252,11 +252,14 @@ class RedeliveryTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"sought", "removed"})
+    @ValueSource(strings = {"sought", "removed", "set"})
     void aLetterIsRefusedIfTheGroupHasReadItsRecordAgain(String name) throws Exception {
         create(name, LogSettings.KEEP_ALL, "first", "second");
         failAll(name);
-        ports.cli("", name.equals("sought") ? "group seek sought 1" : "group rm removed");
+        ports.cli("", name.equals("sought") ? "group seek sought 1" : "group rm " + name);
+        if (name.equals("set")) {
+            walnut.commitCursor(name, name, 1);
+        }
         try (Worker _ = worker(name).start((_, _) -> List.of())) {
             await(() -> walnut.cursor(name, name).orElse(0) == 2);
         }
@@ -266,7 +269,7 @@ class RedeliveryTest {
                         .asInt())
                 .isEqualTo(2);
 
-        int older = name.equals("sought") ? 1 : 0;
+        int older = name.equals("removed") ? 0 : 1;
         assertThat(ports.cli(redeliver(name) + " --skip").path("redelivered").asInt())
                 .isEqualTo(older);
         assertThat(group(name).lag()).isEqualTo(older);

@@ -30,6 +30,13 @@ final class CursorCommands {
         this.state = state;
     }
 
+    /** Notes a {@link Reread} if a cursor that was {@code before}, or did not exist, has begun anew at an offset. */
+    void moved(LogState log, String cursor, @Nullable CursorState before, long offset) {
+        if (offset != Command.NO_CURSOR && (before == null || offset < before.offset())) {
+            reread(log, cursor, offset);
+        }
+    }
+
     /** Notes that a cursor or queue is created at an offset, or moved back to it. */
     void reread(LogState log, String cursor, long offset) {
         if (state.version() >= StateVersion.REDELIVERIES) {
@@ -55,16 +62,12 @@ final class CursorCommands {
         }
         for (CursorMove move : moves) {
             LogState log = Objects.requireNonNull(byId.forChange(move.logId()));
-            boolean isBack = log.withCursors(cursors -> {
-                long before = cursors.all()
-                        .getOrDefault(move.cursor(), CursorState.NEW)
-                        .offset();
+            CursorState before = find(log, move.cursor());
+            log.withCursors(cursors -> {
                 cursors.move(move, timestampMs);
-                return move.offset() != Command.NO_CURSOR && move.offset() < before;
+                return null;
             });
-            if (isBack) {
-                reread(log, move.cursor(), move.offset());
-            }
+            moved(log, move.cursor(), before, move.offset());
         }
         return null;
     }
@@ -84,6 +87,10 @@ final class CursorCommands {
                     "cannot set cursor '" + move.cursor() + "' of log '" + log.name() + "' to " + move.offset(), log);
         }
         return refusal(log, log.withCursors(cursors -> cursors.check(move, timestampMs)));
+    }
+
+    static @Nullable CursorState find(LogState log, String name) {
+        return log.<@Nullable CursorState>withCursors(cursors -> cursors.all().get(name));
     }
 
     /** Returns why a log cannot have this cursor, or null if it can. */
@@ -128,11 +135,9 @@ final class CursorCommands {
         if (refused != null || log == null) {
             return Objects.requireNonNull(refused);
         }
-        boolean isNew = !log.withCursors(cursors -> cursors.all().containsKey(lease.cursor()));
+        CursorState before = find(log, lease.cursor());
         CursorState cursor = log.withCursors(cursors -> cursors.lease(lsn, lease, timestampMs));
-        if (isNew) {
-            reread(log, lease.cursor(), 0);
-        }
+        moved(log, lease.cursor(), before, cursor.offset());
         return new Result.Leased(cursor.leaseEpoch(), cursor.leaseExpiresMs(), cursor.offset());
     }
 }

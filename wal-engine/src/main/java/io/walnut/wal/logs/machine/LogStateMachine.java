@@ -700,14 +700,11 @@ public final class LogStateMachine {
         if (refused != null) {
             return refused;
         }
-        boolean isBack = offset != Command.NO_CURSOR
-                && offset < log.cursors().getOrDefault(cursor, CursorState.NEW).offset();
+        CursorState before = log.cursors().get(cursor);
         if (!log.commitCursor(cursor, offset)) {
             return CursorCommands.tooMany(log);
         }
-        if (isBack) {
-            cursors.reread(log, cursor, offset);
-        }
+        cursors.moved(log, cursor, before, offset);
         if (offset == Command.NO_CURSOR) {
             topicCursors.removed(log.id, cursor);
         }

@@ -102,7 +102,7 @@ final class QueueCommands {
         }
         synchronized (log) {
             if (!log.queues().containsKey(name)) {
-                CursorState cursor = cursor(log, name);
+                CursorState cursor = CursorCommands.find(log, name);
                 create(log, name, configure.settings(), cursor != null ? cursor.offset() : configure.startOffset());
                 if (cursor == null) {
                     cursorCommands.reread(log, name, Math.max(0, configure.startOffset()));
@@ -116,7 +116,7 @@ final class QueueCommands {
 
     static @Nullable Result refuseQueue(LogState log, String name, long nowMs) {
         Result refused = CursorCommands.refuse(log.id, log, name, 0);
-        CursorState cursor = refused != null || log.queues().containsKey(name) ? null : cursor(log, name);
+        CursorState cursor = refused != null || log.queues().containsKey(name) ? null : CursorCommands.find(log, name);
         return cursor != null && cursor.isLeased(nowMs)
                 ? LogStateMachine.rejected(
                         Reason.CURSOR_LEASED,
@@ -124,10 +124,6 @@ final class QueueCommands {
                         log,
                         0)
                 : refused;
-    }
-
-    private static @Nullable CursorState cursor(LogState log, String name) {
-        return log.<@Nullable CursorState>withCursors(cursors -> cursors.all().get(name));
     }
 
     static void create(LogState log, String name, QueueSettings settings, long startOffset) {

@@ -1,7 +1,9 @@
 package io.walnut.wal.logs.state;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /**
  * Says that a group has begun to read from an offset, because it was created there or moved back. It may since have processed the record
@@ -12,14 +14,17 @@ import java.util.List;
 public record Reread(long offset, long timeMs) {
     private static final int MAX_KEPT = 8;
 
-    /** Returns this one behind those earlier ones that it does not cover. If they are too many, the oldest two become one that covers both. */
+    /** Returns this one behind those earlier ones that it does not cover. If they are too many, the nearest two become one that covers both. */
     List<Reread> after(List<Reread> earlier) {
         List<Reread> all = new ArrayList<>(earlier);
         all.removeIf(each -> each.offset >= offset);
         all.add(this);
         if (all.size() > MAX_KEPT) {
-            Reread oldest = all.removeFirst();
-            all.set(0, new Reread(oldest.offset, all.getFirst().timeMs));
+            int lower = IntStream.range(0, MAX_KEPT)
+                    .boxed()
+                    .min(Comparator.comparingLong(i -> all.get(i + 1).offset - all.get(i).offset))
+                    .orElseThrow();
+            all.set(lower, new Reread(all.get(lower).offset, all.remove(lower + 1).timeMs));
         }
         return List.copyOf(all);
     }
