@@ -149,6 +149,13 @@ public class CommandTest {
                     new Command.ImportKeys(List.of(new FirstAppend(new KeyHash(1, 2), 3, 4, 5, 6)))),
             Map.entry("0144" + SERIES_HEX + "010075 00", new Command.FinishRestore(SERIES, "u", false))));
 
+    private static final Command TOPIC_LEASE = new Command.Lease(6, 300, "r", "w", 7, 5, true);
+    private static final Command REDELIVER = new Command.Redeliver(
+            6,
+            "g",
+            new TreeMap<>(Map.of(9L, new OffsetRanges.Builder().add(1, 3).build())),
+            new Command.CursorMove(1, "r", 2, 3, 0));
+
     private static final List<Command> ALL = List.of(
             new Command.Create(5, "a/b"),
             new Command.Seal("a/b", Command.ANY_LOG),
@@ -176,6 +183,8 @@ public class CommandTest {
             new Command.Transaction(6, APPEND.items(), List.of(new Command.CursorMove(300, "reader", 76, 77, 5))),
             new Command.Transaction(6, List.of(), List.of(new Command.CursorMove(1, "r", Command.ANY_OFFSET, 0, 0))),
             new Command.Lease(6, 300, "reader", "worker", 30_000, 5),
+            TOPIC_LEASE,
+            REDELIVER,
             new Command.OpenProducer(300, 77, 5, false),
             new Command.ResolveProducer(300, 77, 5, 6),
             new Command.Append(
@@ -278,6 +287,20 @@ public class CommandTest {
             assertThat(Command.decode(command.encode())).isEqualTo(command);
             assertThat(command.stateVersion()).isEqualTo(6);
         }
+    }
+
+    @Test
+    void redeliveriesAndLeasesOfTopicsHaveTheBytesOfTheFormatAndNeedVersion6() {
+        assertThat(hex(REDELIVER))
+                .isEqualTo("0147" + "0600000000000000" + "010067" + "01000000" + "0900000000000000" + "01000000"
+                        + "0100000000000000" + "0300000000000000" + "0100000000000000" + "0200000000000000"
+                        + "0300000000000000" + "0000000000000000" + "010072");
+        assertThat(hex(TOPIC_LEASE))
+                .isEqualTo("0148" + "0600000000000000" + "2c01000000000000" + "0700000000000000" + "0500000000000000"
+                        + "010072" + "010077");
+        var finished = new Settlement(9, "g", 1, 2, 5, Settlement.Outcome.REDELIVERED, -1, "");
+        assertThat(List.of(REDELIVER, TOPIC_LEASE, new Command.Transaction(6, List.of(), List.of(), List.of(finished))))
+                .allMatch(command -> command.stateVersion() == 6);
     }
 
     @Test
