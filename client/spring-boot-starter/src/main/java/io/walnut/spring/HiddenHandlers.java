@@ -6,7 +6,6 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.springframework.beans.BeansException;
 import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -49,13 +48,14 @@ final class HiddenHandlers {
     private void create(String name, Class<?> type) {
         try {
             Object unused = beans.getBean(definitions.target(name));
-        } catch (BeansException | IllegalStateException e) {
+        } catch (RuntimeException e) {
             LOG.warn(
                     "{} does not run if it belongs to the bean '{}', which is declared as {} and cannot be created at the start;"
-                            + " declare that bean with its class",
+                            + " declare that bean with its class. The reason: {}",
                     AnnotatedMethods.example(type),
                     name,
-                    definitions.type(name).getSimpleName());
+                    definitions.type(name).getSimpleName(),
+                    e.toString());
         }
     }
 
