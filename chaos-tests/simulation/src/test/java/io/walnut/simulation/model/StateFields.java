@@ -76,6 +76,7 @@ public final class StateFields {
             "CursorState.owner",
             "CursorState.leaseEpoch",
             "CursorState.leaseExpiresMs",
+            "Cursors.rereads",
             "Cursors.heapBytes");
 
     private final Map<String, String> fields = new TreeMap<>();

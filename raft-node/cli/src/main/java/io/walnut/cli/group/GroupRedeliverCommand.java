@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
 final class GroupRedeliverCommand extends LetterCommand {
     @Option(
             names = "--force",
-            description = "Deliver a record even if the group has been moved back over it since its letter.")
+            description = "Deliver a record even if the group may have processed it since its letter, as after a seek.")
     boolean force;
 
     private final Map<String, List<ConsumerGroups.Reread>> rereads = new HashMap<>();
@@ -105,7 +105,7 @@ final class GroupRedeliverCommand extends LetterCommand {
                     && rereads.getOrDefault(letter.log(), List.of()).stream()
                             .anyMatch(reread -> reread.mayHaveProcessed(letter, stored.timestamp()))) {
                 throw new BadLetterException(
-                        "the group has been moved back or created anew since, so it may have processed that record",
+                        "the group may have processed that record since, because it has been moved back, created anew or restored, or the cluster upgraded",
                         "pass over such letters with --skip, or add --force to deliver their records anyway");
             }
             if (count == STEP_RECORDS) {

@@ -390,6 +390,10 @@ public final class ImageReader {
         for (long left = (further & Image.REREADS) != 0 ? in.varint() : 0; left != 0; left--) {
             String cursor = ImageQueues.text(in);
             var reread = new Reread(in.varint(), in.varint());
+            if (!cursors.containsKey(cursor)) {
+                throw new MalformedException(
+                        "image: log " + id + " has a reread for '" + cursor + "', expected one of its cursors");
+            }
             log.withCursors(all -> {
                 all.addReread(cursor, reread);
                 return null;

@@ -12,6 +12,7 @@ import io.walnut.wal.logs.state.Cursors;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
 import io.walnut.wal.logs.state.Reread;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -37,11 +38,25 @@ final class CursorCommands {
         }
     }
 
+    /** For the switch to a version with rereads. Any cursor may have been moved back before. */
+    void rereadAll() {
+        List<LogState> logs = new ArrayList<>();
+        byId.storedInOrder(0).forEachRemaining(log -> {
+            if (!log.cursors().isEmpty()) {
+                logs.add(log);
+            }
+        });
+        for (LogState log : logs) {
+            byId.beforeChange(log);
+            log.cursors().keySet().forEach(cursor -> reread(log, cursor, 0));
+        }
+    }
+
     /** Notes that a cursor or queue is created at an offset, or moved back to it. */
     void reread(LogState log, String cursor, long offset) {
         if (state.version() >= StateVersion.REDELIVERIES) {
             log.withCursors(cursors -> {
-                cursors.addReread(cursor, new Reread(offset, state.timeMs()));
+                cursors.addReread(cursor, new Reread(offset, state.lastTimestampMs()));
                 return null;
             });
         }

@@ -2,6 +2,7 @@ package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.QueueSettings;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.FirstAppend;
@@ -53,6 +54,13 @@ public record LogExport(LogStateMachine state) {
             topic = topic.withQueue(queue.getKey(), mapped(queue.getValue(), deadLetterLog));
         }
         copy.setTopic(topic);
+        if (targetVersion < StateVersion.REDELIVERIES
+                && copy.cursors().values().stream()
+                        .anyMatch(cursor -> cursor.redeliveries().size() > 0)) {
+            throw new IllegalArgumentException("log '" + copy.name()
+                    + "' has records that wait to be delivered again, which the state of this cluster cannot store;"
+                    + " run 'walnut upgrade finalize' first");
+        }
         copy.limitTo(targetVersion);
         return Image.encode(copy);
     }

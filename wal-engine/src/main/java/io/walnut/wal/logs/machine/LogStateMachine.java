@@ -413,7 +413,11 @@ public final class LogStateMachine {
             topicCommands.completeAll();
             returned.switched();
         }
+        boolean hadRereads = version >= StateVersion.REDELIVERIES;
         version = Math.max(version, (int) to);
+        if (!hadRereads && version >= StateVersion.REDELIVERIES) {
+            cursors.rereadAll();
+        }
         return Result.applied();
     }
 

@@ -77,6 +77,15 @@ public final class Cursors {
         return rereads;
     }
 
+    /** Forgets the redeliveries and the rereads, which an older state cannot store. */
+    void dropRedeliveries() {
+        rereads = Map.of();
+        List.copyOf(byName.keySet())
+                .forEach(name -> put(
+                        name,
+                        get(name).withRedeliveries(OffsetRanges.NONE, get(name).movedMs())));
+    }
+
     public void addReread(String cursor, Reread reread) {
         if (rereads.isEmpty()) {
             rereads = new TreeMap<>();

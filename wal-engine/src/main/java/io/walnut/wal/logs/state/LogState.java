@@ -917,6 +917,9 @@ public final class LogState extends BatchIndex {
         if (stateVersion < StateVersion.BOUNDARIES) {
             setBoundaries(Boundaries.NONE);
         }
+        if (stateVersion < StateVersion.REDELIVERIES && extras != null) {
+            extras.cursors.dropRedeliveries();
+        }
     }
 
     public synchronized PendingMarks pendingMarks() {

@@ -6,10 +6,10 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * Says that a group has begun to read from an offset, because it was created there or moved back. It may since have processed the record
+ * Says that a group has begun to read from an offset, because it was created, moved back or restored there. It may since have processed the record
  * of any earlier dead letter from that offset on.
  *
- * @param timeMs the time of the logs when that happened
+ * @param timeMs the stored time of the logs when that happened
  */
 public record Reread(long offset, long timeMs) {
     private static final int MAX_KEPT = 8;

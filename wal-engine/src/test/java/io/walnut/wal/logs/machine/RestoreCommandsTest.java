@@ -2,6 +2,7 @@ package io.walnut.wal.logs.machine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.walnut.wal.logs.JobRange;
@@ -14,13 +15,17 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.command.QueueRequest;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.image.ImageReader;
+import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.Reread;
 import java.io.ByteArrayInputStream;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
+import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 
@@ -73,6 +78,31 @@ class RestoreCommandsTest {
         assertThat(result.outcomes().getFirst().taken())
                 .extracting(JobRange::from, JobRange::to, JobRange::attempts)
                 .containsExactly(tuple(0L, 2L, 1));
+    }
+
+    @Test
+    void aRestoredCursorCountsAsMovedBack() throws Exception {
+        LogStateMachine state = beforeTheLastStep();
+        finish(state, bytes -> bytes);
+        assertThat(state.backlogs().rereads(4, "reader")).containsExactly(new Reread(3, 9));
+    }
+
+    @Test
+    void anOlderStateGetsNoRedeliveries() throws Exception {
+        LogStateMachine state = beforeTheLastStep();
+        apply(state, new Command.CommitCursor("w/0", 3, "workers", 4));
+        var offsets =
+                new TreeMap<>(Map.of(3L, new OffsetRanges.Builder().add(1, 2).build()));
+        apply(state, new Command.Redeliver(9, "workers", offsets, new Command.CursorMove(4, "replay", 0, 1, 0)));
+
+        assertThatThrownBy(() -> new LogExport(state).stateOf(3, 5, false, Map.of(), name -> name))
+                .hasMessageContaining("wait to be delivered again");
+        LogState copy = Objects.requireNonNull(state.byId.get(3)).copy();
+        copy.limitTo(5);
+        assertThat(copy.rereads()).isEmpty();
+        assertThat(copy.cursors().values())
+                .singleElement()
+                .matches(cursor -> cursor.redeliveries().size() == 0);
     }
 
     @Test

@@ -15,6 +15,7 @@ import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.CursorState;
+import io.walnut.wal.logs.state.Reread;
 import java.io.ByteArrayInputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -59,6 +60,20 @@ class RewindTest {
         assertThat(state.batches().offsetAt(LOG, NOW + 6)).hasValue(3L);
         assertThat(expire(NOW + 5 + HOUR)).isEqualTo(1);
         assertThat(expire(NOW + 6 + HOUR)).isEqualTo(3);
+    }
+
+    @Test
+    void theUpgradeAndASeekAfterARewindAreNoOlderThanTheRecordsBeforeThem() {
+        append(NOW + YEAR);
+        apply(new Command.CommitCursor("log", LOG, "group", 1));
+        apply(new Command.Rewind(NOW));
+        append(NOW + 10);
+        apply(new Command.Upgrade(6));
+        assertThat(state.backlogs().rereads(LOG, "group")).containsExactly(new Reread(0, NOW + 10));
+
+        append(NOW + 20);
+        apply(new Command.CommitCursor("log", LOG, "group", 0));
+        assertThat(state.backlogs().rereads(LOG, "group")).containsExactly(new Reread(0, NOW + 20));
     }
 
     @Test
