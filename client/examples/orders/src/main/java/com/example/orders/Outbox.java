@@ -32,9 +32,7 @@ class Outbox {
                 .list();
         for (Row row : rows) {
             walnut.append("customers", row.key(), row.value(), AppendCondition.idempotencyKey(row.id()));
-            database.sql("delete from outbox where position = ?")
-                    .param(row.position())
-                    .update();
+            database.sql("delete from outbox where position = ?").param(row.position()).update();
         }
     }
 }
