@@ -53,9 +53,10 @@ class ForcedTakeoverTest {
             walnut.append("orders", Record.of("first".getBytes(UTF_8)));
             walnut.append("fatal", Record.of("throws".getBytes(UTF_8)));
             long appended = walnut.status().commitIndex();
+            walnut.createLog("later"); // otherwise no mark would follow if that index is already the mark's
             Await.await(
                     "the standby has the next commit mark",
-                    () -> walnut.status(standby.endpoint()).appliedIndex() > appended);
+                    () -> walnut.status(standby.endpoint()).appliedIndex() > appended + 1);
             cluster.killAll();
 
             long entry =
