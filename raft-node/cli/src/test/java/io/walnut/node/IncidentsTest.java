@@ -176,7 +176,7 @@ class IncidentsTest {
     @Test
     void deadLettersAreShownWithTheirReasonsUntilTheyAreReplayed() throws Exception {
         assertThat(print("group describe billing"))
-                .contains("no such currency", "walnut group replay billing bad-orders");
+                .contains("no such currency", "walnut group redeliver billing bad-orders");
         assertThat(print("group describe mailer")).contains("failing", "no such address");
         for (String node : NODES) {
             await(
