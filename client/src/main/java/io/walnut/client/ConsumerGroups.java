@@ -123,7 +123,7 @@ public final class ConsumerGroups {
         }
     }
 
-    /** Says that a group was created at an offset, or moved back to it. */
+    /** Says that a group was created or restored at an offset, or moved back to it. */
     public record Reread(long offset, Instant time) {
         /** Returns whether the group may have processed the record of a dead letter that was written at a time. */
         public boolean mayHaveProcessed(DeadLetter letter, Instant written) {
@@ -287,7 +287,8 @@ public final class ConsumerGroups {
 
     /**
      * Has records delivered again to a group of workers or to a queue, and to nobody else. No log changes. The records arrive after the
-     * later ones that the group has processed meanwhile. Workers must be of release 0.6.0 or later.
+     * later ones that the group has processed meanwhile. Workers must be of release 0.6.0 or later. Unlike {@code walnut group
+     * redeliver}, this does not check whether the group has processed a record since its letter; see {@link Position#rereads}.
      *
      * @param offsets up to 1,000 in all, by log. Records that the group has yet to finish are left alone
      * @param move made in the same step, usually past the dead letters of the records. It must have an expected offset

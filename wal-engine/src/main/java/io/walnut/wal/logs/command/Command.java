@@ -322,10 +322,6 @@ public sealed interface Command {
                 throw new IllegalArgumentException("expected the move of a cursor from one offset to another: " + move);
             }
         }
-
-        public long records() {
-            return offsets.values().stream().mapToLong(OffsetRanges::offsets).sum();
-        }
     }
 
     /**
