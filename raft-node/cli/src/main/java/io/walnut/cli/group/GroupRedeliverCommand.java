@@ -106,7 +106,7 @@ final class GroupRedeliverCommand extends LetterCommand {
                             .anyMatch(reread -> reread.mayHaveProcessed(letter, stored.timestamp()))) {
                 throw new BadLetterException(
                         "the group may have processed that record since, because it has been moved back, created anew or restored, or the cluster upgraded",
-                        "pass over such letters with --skip, or add --force to deliver their records anyway");
+                        "if it has not, add --force to deliver such records; if it has, add --skip to pass over their letters for good");
             }
             if (count == STEP_RECORDS) {
                 flush(stored.offset());

@@ -269,7 +269,7 @@ class RedeliveryTest {
                         .asInt())
                 .isEqualTo(2);
 
-        int older = name.equals("removed") ? 0 : 1;
+        int older = name.equals("sought") ? 1 : 0;
         assertThat(ports.cli(redeliver(name) + " --skip").path("redelivered").asInt())
                 .isEqualTo(older);
         assertThat(group(name).lag()).isEqualTo(older);

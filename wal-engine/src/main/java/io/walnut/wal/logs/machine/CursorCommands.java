@@ -34,7 +34,7 @@ final class CursorCommands {
     /** Notes a {@link Reread} if a cursor that was {@code before}, or did not exist, has begun anew at an offset. */
     void moved(LogState log, String cursor, @Nullable CursorState before, long offset) {
         if (offset != Command.NO_CURSOR && (before == null || offset < before.offset())) {
-            reread(log, cursor, offset);
+            reread(log, cursor, before == null ? 0 : offset); // an earlier cursor of the name may have read anything
         }
     }
 
@@ -52,7 +52,7 @@ final class CursorCommands {
         }
     }
 
-    /** Notes that a cursor or queue is created at an offset, or moved back to it. */
+    /** Notes that a cursor or queue may have read the records from an offset on again. */
     void reread(LogState log, String cursor, long offset) {
         if (state.version() >= StateVersion.REDELIVERIES) {
             log.withCursors(cursors -> {

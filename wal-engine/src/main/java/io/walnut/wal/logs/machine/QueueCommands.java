@@ -105,7 +105,7 @@ final class QueueCommands {
                 CursorState cursor = CursorCommands.find(log, name);
                 create(log, name, configure.settings(), cursor != null ? cursor.offset() : configure.startOffset());
                 if (cursor == null) {
-                    cursorCommands.reread(log, name, Math.max(0, configure.startOffset()));
+                    cursorCommands.reread(log, name, 0);
                 } else if (cursor.redeliveries().size() > 0) {
                     Redeliveries.add(log, name, Redeliveries.withRecords(log, cursor.redeliveries()), nowMs);
                 }

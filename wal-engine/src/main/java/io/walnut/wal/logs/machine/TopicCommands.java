@@ -417,7 +417,12 @@ final class TopicCommands {
         TopicState topic = first.topic();
         for (String cursor : new TreeSet<>(topic.cursors())) {
             state.byId.beforeChange(log);
-            if (!log.cursors().containsKey(cursor) && !log.commitCursor(cursor, log.startOffset())) {
+            if (log.cursors().containsKey(cursor)) {
+                continue;
+            }
+            if (log.commitCursor(cursor, log.startOffset())) {
+                state.cursors.reread(log, cursor, 0);
+            } else {
                 store(first, first.topic().without(cursor));
             }
         }

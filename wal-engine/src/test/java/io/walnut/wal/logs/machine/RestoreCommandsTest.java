@@ -84,7 +84,7 @@ class RestoreCommandsTest {
     void aRestoredCursorCountsAsMovedBack() throws Exception {
         LogStateMachine state = beforeTheLastStep();
         finish(state, bytes -> bytes);
-        assertThat(state.backlogs().rereads(4, "reader")).containsExactly(new Reread(3, 9));
+        assertThat(state.backlogs().rereads(4, "reader")).containsExactly(new Reread(0, 9));
     }
 
     @Test
