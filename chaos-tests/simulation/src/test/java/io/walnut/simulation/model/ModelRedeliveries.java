@@ -2,12 +2,12 @@ package io.walnut.simulation.model;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import io.walnut.wal.logs.Reread;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Settlement;
 import io.walnut.wal.logs.gaps.OffsetRanges;
-import io.walnut.wal.logs.state.Reread;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

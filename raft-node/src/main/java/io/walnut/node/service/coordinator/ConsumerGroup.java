@@ -2,8 +2,8 @@ package io.walnut.node.service.coordinator;
 
 import io.walnut.client.GroupState;
 import io.walnut.wal.logs.QueueInfo;
+import io.walnut.wal.logs.Reread;
 import io.walnut.wal.logs.TopicState;
-import io.walnut.wal.logs.state.Reread;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;

@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.Reread;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.StateVersion;
@@ -11,7 +12,6 @@ import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.Cursors;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
-import io.walnut.wal.logs.state.Reread;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;

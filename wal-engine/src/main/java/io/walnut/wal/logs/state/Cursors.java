@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.state;
 
+import io.walnut.wal.logs.Reread;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.check.Threshold;

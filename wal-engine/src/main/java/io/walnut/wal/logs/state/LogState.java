@@ -10,6 +10,7 @@ import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.OpenTransaction;
+import io.walnut.wal.logs.Reread;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.AppendOutcome;
 import io.walnut.wal.logs.Result.Appended;

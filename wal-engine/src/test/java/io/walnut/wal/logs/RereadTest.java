@@ -1,4 +1,4 @@
-package io.walnut.wal.logs.state;
+package io.walnut.wal.logs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package io.walnut.wal.logs.state;
+package io.walnut.wal.logs;
 
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -15,7 +15,7 @@ public record Reread(long offset, long timeMs) {
     private static final int MAX_KEPT = 8;
 
     /** Returns this one behind those earlier ones that it does not cover. If they are too many, the nearest two become one that covers both. */
-    List<Reread> after(List<Reread> earlier) {
+    public List<Reread> after(List<Reread> earlier) {
         List<Reread> all = new ArrayList<>(earlier);
         all.removeIf(each -> each.offset >= offset);
         all.add(this);
