@@ -1,5 +1,6 @@
 package io.walnut.chaos.compare;
 
+import com.google.common.io.Closer;
 import io.walnut.chaos.compare.RowLoads.RoundLoad;
 import java.io.Closeable;
 import java.util.ArrayList;
@@ -94,8 +95,8 @@ final class ContenderRun {
         }
 
         RowMeasurement measure(int rate) throws Exception {
-            warmUp();
-            int leader = cluster.leader(topic);
+            WarmUpCurve warmUp = warmUp();
+int leader = cluster.leader(topic);
             List<Long> pids = cluster.pids(leader);
             System.err.println(
                     system + " " + row + ": measuring; process ids of client, leader and followers: " + pids);
@@ -106,7 +107,8 @@ final class ContenderRun {
                     times.add(round(options.seconds, pids));
                 }
             }
-            boolean stable = cluster.leader(topic) == leader && cluster.inSync(topic);
+            List<WorkCounts> work = options.countWork && row.hasSingleRecordBatches() ? countWork(pids) : null;
+boolean stable = cluster.leader(topic) == leader && cluster.inSync(topic);
             return new RowMeasurement(
                     system,
                     row,
@@ -114,17 +116,34 @@ final class ContenderRun {
                     setup,
                     rounds,
                     sum(times),
-                    stable ? "" : "the leader changed, or a replica fell out of sync");
-        }
+                    stable ? "" : "the leader changed, or a replica fell out of sync", warmUp, work);
+}
 
-        private void warmUp() throws Exception {
-            var rule = new WarmUpRule(warmUpLimit());
-            ProcessorTime time;
-            do {
-                time = round(options.seconds, cluster.pids(0));
-            } while (!rule.endsAfter(time));
-            rounds.clear();
-        }
+/** Runs a round of its own, because counting slows the processes down. */
+private List<WorkCounts> countWork(List<Long> pids) throws Exception {
+try (Closer closer = Closer.create()) {
+List<WorkCounter> counters = new ArrayList<>();
+for (long pid : pids) { counters.add(closer.register(new WorkCounter(pid))); }
+// The classes of JMX make the JVMs discard some compiled code.
+load.run(options.seconds);
+for (WorkCounter counter : counters) { counter.start(); }
+long appends = load.run(options.seconds).records();
+List<WorkCounts> work = new ArrayList<>();
+for (WorkCounter counter : counters) { work.add(counter.stop().dividedBy(appends)); }
+return work;
+}
+}
+
+private WarmUpCurve warmUp() throws Exception {
+var rule = new WarmUpRule(warmUpLimit());
+List<WarmUpCurve.Step> steps = new ArrayList<>();
+ProcessorTime time;
+do {
+time = round(options.seconds, cluster.pids(0));
+steps.add(new WarmUpCurve.Step(time.elapsed(), rounds.removeLast().records(), time.compilers()));
+} while (!rule.endsAfter(time));
+return new WarmUpCurve(steps, rule.hasSettled());
+}
 
         private double warmUpLimit() {
             if (row == ComparisonRow.MEMORY) {

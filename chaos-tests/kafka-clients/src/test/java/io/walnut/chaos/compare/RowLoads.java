@@ -40,7 +40,7 @@ final class RowLoads {
                 counted(driver::produce, 20_000, perSecond -> perSecond);
             case END_TO_END -> counted(driver::endToEnd, 200, millis -> 1000 / millis);
             case LATENCY, START_UP, FAILOVER -> latency(driver.singleAppends(), 50);
-            case CLIENTS ->
+            case CLIENTS, CLIENTS_AFTER_BULK ->
                 callRate(Stream.generate(driver::singleAppends).limit(CLIENTS).toList(), 1);
             case TRANSACTIONS -> callRate(List.of(driver.transactions()), ClientDriver.TRANSACTION_RECORDS);
             case QUEUE -> queue(driver);

@@ -17,6 +17,8 @@ import org.jspecify.annotations.Nullable;
  * @param rounds empty if the row failed
  * @param time the sum over the rounds; null if the row failed
  * @param problem why the row failed or is doubtful; otherwise empty
+ * @param warmUp null if the row has none
+ * @param work of the client, the leader and the followers, for each append; null if it was not counted
  */
 record RowMeasurement(
         Contender system,
@@ -25,8 +27,12 @@ record RowMeasurement(
         String setup,
         List<RoundResult> rounds,
         @Nullable ProcessorTime time,
-        String problem) {
-    private static final ObjectMapper JSON = new ObjectMapper();
+        String problem, @Nullable WarmUpCurve warmUp, @Nullable List<WorkCounts> work) {
+private static final ObjectMapper JSON = new ObjectMapper();
+
+RowMeasurement(Contender system, ComparisonRow row, int offeredRate, String setup, List<RoundResult> rounds, @Nullable ProcessorTime time, String problem) {
+this(system, row, offeredRate, setup, rounds, time, problem, null, null);
+}
 
     static List<RowMeasurement> readAll(Path file) throws IOException {
         try (var lines = JSON.readerFor(RowMeasurement.class).<RowMeasurement>readValues(file.toFile())) {

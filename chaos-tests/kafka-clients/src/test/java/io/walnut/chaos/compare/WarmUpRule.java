@@ -14,6 +14,8 @@ final class WarmUpRule {
     boolean endsAfter(ProcessorTime round) {
         secondsLeft -= round.elapsed();
         quietRounds = round.settled() ? quietRounds + 1 : 0;
-        return quietRounds >= QUIET_ROUNDS || secondsLeft <= 0;
-    }
+        return hasSettled() || secondsLeft <= 0;
+}
+
+boolean hasSettled() { return quietRounds >= QUIET_ROUNDS; }
 }
