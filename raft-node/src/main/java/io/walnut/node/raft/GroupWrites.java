@@ -2,29 +2,26 @@ package io.walnut.node.raft;
 
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.raft.clock.ClusterClock;
+import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.raft.health.WaitingCalls;
 import io.walnut.node.raft.state.Applied;
-import io.walnut.node.raft.state.Submission;
 import io.walnut.node.raft.state.SubmitException;
+import io.walnut.node.raft.state.WalnutStateMachine;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.FollowerFields;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import org.apache.ratis.protocol.ClientId;
-import org.apache.ratis.protocol.Message;
-import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
-import org.apache.ratis.protocol.RaftClientReply;
-import org.apache.ratis.protocol.RaftClientRequest;
+import org.apache.ratis.protocol.exceptions.LeaderNotReadyException;
+import org.apache.ratis.protocol.exceptions.ResourceUnavailableException;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.server.impl.LeaderSeam;
 import org.jspecify.annotations.Nullable;
 
@@ -35,15 +32,25 @@ import org.jspecify.annotations.Nullable;
  */
 public final class GroupWrites {
     private final RaftServer.Division division;
+    private final WalRaftLog log;
+    private final WalnutStateMachine stateMachine;
     private final int maxEntryBytes;
+    private final long maxPendingBytes;
     private final RequestFailures failures;
     private final WaitingCalls calls;
     private final @Nullable LogView logs;
     private final ClusterClock clock;
     private final ClientId clientId = ClientId.randomId();
 
-    /** Passes the commands of {@link #submit} to Ratis. Its queue has one task for each caller that waits. */
+    /** Appends the commands of {@link #submit}. Its queue has one task for each caller that waits. */
     private final ExecutorService submitter;
+
+    /** @param staged whether the submitting thread syncs the entry itself */
+    private record Submission(
+            List<ByteBuffer> parts,
+            int bytes,
+            boolean staged,
+            @Nullable AppendTrace trace) {}
 
     GroupWrites(
             RaftServer.Division division,
@@ -52,7 +59,10 @@ public final class GroupWrites {
             WaitingCalls calls,
             @Nullable LogView logs) {
         this.division = division;
+        this.log = (WalRaftLog) division.getRaftLog();
+        this.stateMachine = (WalnutStateMachine) division.getStateMachine();
         this.maxEntryBytes = options.maxEntryBytes();
+        this.maxPendingBytes = options.maxPendingBytes();
         this.failures = failures;
         this.calls = calls;
         this.submitter = Executors.newSingleThreadExecutor(
@@ -70,11 +80,10 @@ public final class GroupWrites {
      * @throws IllegalArgumentException if the command is empty or larger than {@link RaftOptions#maxEntryBytes}
      */
     public CompletableFuture<Applied> submit(ByteBuffer command) {
-        Submission submission = checked(new Submission(List.of(command), false, null));
+        Submission submission = checked(List.of(command), false, null);
+        // A caller with the lock is one of those that Ratis notifies when it steps down.
         if (!division.getInfo().isLeader() || Thread.holdsLock(division)) {
-            // Ratis refuses it. The caller may be one of those that Ratis notifies, with its lock held, when it steps
-            // down.
-            return result(submission, send(submission));
+            return notLeader();
         }
         return calls.submit(() -> appendInSubmitter(submission));
     }
@@ -88,7 +97,7 @@ public final class GroupWrites {
             return calls.watch(passed.join(), true);
         } catch (RejectedExecutionException e) {
             passed.cancel(false);
-            return CompletableFuture.failedFuture(failures.translate(e, false));
+            return failed(e, false);
         } catch (CompletionException e) {
             return CompletableFuture.failedFuture(e);
         }
@@ -99,12 +108,12 @@ public final class GroupWrites {
      * neither releases the caller nor fails the future.
      */
     public CompletableFuture<Applied> stage(List<ByteBuffer> parts, @Nullable AppendTrace trace) {
-        return append(checked(new Submission(parts, true, trace)));
+        return append(checked(parts, true, trace));
     }
 
     /** Makes staged commands durable on this member, and applies those that a majority then has. Blocks. */
     public void sync() {
-        ((WalRaftLog) division.getRaftLog()).sync();
+        log.sync();
         LeaderSeam.synced(division);
     }
 
@@ -122,56 +131,62 @@ public final class GroupWrites {
                         .isPresent();
     }
 
-    /** Commands that are waiting are still passed to Ratis, which answers them. */
+    /** Commands that are waiting are still appended or refused. */
     void close() {
         submitter.shutdown();
     }
 
-    private Submission checked(Submission submission) {
-        int bytes = submission.getContent().size();
+    private Submission checked(List<ByteBuffer> parts, boolean staged, @Nullable AppendTrace trace) {
+        long bytes = 0;
+        for (ByteBuffer part : parts) {
+            bytes += part.remaining();
+        }
         if (bytes == 0 || bytes > maxEntryBytes) {
             throw new IllegalArgumentException("command of " + bytes + " bytes is not in 1.." + maxEntryBytes);
         }
-        return submission;
+        return new Submission(parts, (int) bytes, staged, trace);
     }
 
     private CompletableFuture<Applied> append(Submission submission) {
-        return calls.submit(() -> result(submission, Applier.appending(division, () -> send(submission))));
+        // A follower must not wait for the division's lock, which it may hold while its disk hangs.
+        return calls.submit(() -> division.getInfo().isLeader()
+                ? LeaderSeam.append(division, term -> appendInTerm(term, submission))
+                        .orElseGet(this::notLeader)
+                : notLeader());
     }
 
-    private CompletableFuture<Applied> result(Submission submission, CompletableFuture<RaftClientReply> sent) {
-        return sent.handle((reply, failure) -> outcome(submission, reply, failure))
-                .thenApply(reply -> new Applied(
-                        reply.getLogIndex(), reply.getMessage().getContent().asReadOnlyByteBuffer()));
-    }
-
-    private CompletableFuture<RaftClientReply> send(Message message) {
-        RaftClientRequest request = RaftClientRequest.newBuilder()
-                .setClientId(clientId)
-                .setServerId(division.getId())
-                .setGroupId(division.getGroup().getGroupId())
-                .setCallId(CallId.getAndIncrement())
-                .setMessage(message)
-                .setType(RaftClientRequest.writeRequestType())
-                .build();
+    /** Called with the division's lock held. */
+    private CompletableFuture<Applied> appendInTerm(long term, Submission command) {
+        boolean mayBeAppended = false;
         try {
-            return ((RaftClientAsynchronousProtocol) division).submitClientRequestAsync(request);
+            if (!division.getInfo().isLeaderReady()) {
+                throw new LeaderNotReadyException(division.getMemberId());
+            }
+            stateMachine.requireNoTentativeSkip();
+            if (!stateMachine.pending().hasRoom(command.bytes, maxPendingBytes)) {
+                throw new ResourceUnavailableException("too many commands wait for a majority; try again later");
+            }
+            long index = log.getNextIndex();
+            try (Entry entry =
+                    Entry.ofCommand(term, index, clientId.toByteString(), CallId.getAndIncrement(), command.parts)) {
+                log.traces().add(index, command.trace);
+                mayBeAppended = true;
+                CompletableFuture<Long> durable = log.appendOwn(entry, command.staged);
+                return durable.isCompletedExceptionally()
+                        ? failed(durable.exceptionNow(), true)
+                        : stateMachine.pending().add(term, index, command.bytes);
+            }
         } catch (IOException | RuntimeException e) {
-            return CompletableFuture.failedFuture(e);
+            return failed(e, mayBeAppended);
         }
     }
 
-    private RaftClientReply outcome(
-            Submission submission, @Nullable RaftClientReply reply, @Nullable Throwable failure) {
-        Throwable cause =
-                failure != null ? failure : Objects.requireNonNull(reply).getException();
-        if (cause == null) {
-            return Objects.requireNonNull(reply);
-        }
-        if (cause instanceof CompletionException && cause.getCause() != null) {
-            cause = cause.getCause();
-        }
-        throw new CompletionException(failures.translate(cause, submission.appended()));
+    private CompletableFuture<Applied> notLeader() {
+        return failed(new IOException("this node is not the leader, or is stepping down"), false);
+    }
+
+    private CompletableFuture<Applied> failed(Throwable cause, boolean mayBeAppended) {
+        return CompletableFuture.failedFuture(failures.translate(cause, mayBeAppended));
     }
 
     private final class ClockSource implements ClusterClock.Source {

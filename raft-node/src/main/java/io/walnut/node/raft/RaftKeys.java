@@ -41,7 +41,7 @@ public final class RaftKeys {
         timeouts(keys, options);
         log(keys, options);
         snapshots(keys);
-        requests(keys, options);
+        reads(keys);
         return keys;
     }
 
@@ -113,13 +113,9 @@ public final class RaftKeys {
         RaftServerConfigKeys.Log.Appender.setSnapshotChunkSizeMax(keys, SizeInBytes.valueOf(2L * MIB));
     }
 
-    private static void requests(RaftProperties keys, RaftOptions options) {
+    private static void reads(RaftProperties keys) {
         // How long a linearizable read waits for its entry to be applied.
         RaftServerConfigKeys.Read.setTimeout(keys, duration(Duration.ofSeconds(5)));
-        RaftServerConfigKeys.Write.setElementLimit(keys, 16_384);
-        RaftServerConfigKeys.Write.setByteLimit(keys, SizeInBytes.valueOf(options.maxPendingBytes()));
-        // The state machine detects duplicates by producer and sequence. Ratis never retries what we submit.
-        RaftServerConfigKeys.RetryCache.setExpiryTime(keys, duration(Duration.ofMillis(10)));
     }
 
     private static long entryLimit(RaftOptions options) {

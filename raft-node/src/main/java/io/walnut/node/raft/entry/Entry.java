@@ -6,45 +6,35 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
+import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
+import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedOutputStream;
-import org.jspecify.annotations.Nullable;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 
 /**
  * A serialized {@code LogEntryProto}, as the WAL stores it and the sockets carry it. Its bytes are valid while its {@link RefCount} has a
  * holder. A method that is passed an entry may use it only until it returns. If a method returns an entry, the caller must release it.
  * Ratis never says when it drops an object, so it gets only what {@link #parse} returns. Thread-safe.
  */
-public final class Entry implements AutoCloseable {
+public final class Entry implements Applier.SerializedEntry {
     private final long term;
     private final long index;
     private final LogEntryBodyCase kind;
     private final ByteBuffer bytes;
     private final RefCount memory;
-    private volatile @Nullable LogEntryProto source;
 
-    private Entry(ByteBuffer bytes, RefCount memory, @Nullable LogEntryProto source) {
-        long parsedTerm = 0;
-        long parsedIndex = 0;
-        LogEntryBodyCase parsedKind = LogEntryBodyCase.LOGENTRYBODY_NOT_SET;
-        for (ProtoFieldScanner field = new ProtoFieldScanner(bytes); field.next(); ) {
-            switch (field.number()) {
-                case LogEntryProto.TERM_FIELD_NUMBER -> parsedTerm = field.value();
-                case LogEntryProto.INDEX_FIELD_NUMBER -> parsedIndex = field.value();
-                default -> {
-                    LogEntryBodyCase body = LogEntryBodyCase.forNumber(field.number());
-                    parsedKind = body == null ? parsedKind : body;
-                }
-            }
-        }
-        this.term = parsedTerm;
-        this.index = parsedIndex;
-        this.kind = parsedKind;
-        this.bytes = bytes.slice().asReadOnlyBuffer();
+    private Entry(long term, long index, LogEntryBodyCase kind, ByteBuffer bytes, RefCount memory) {
+        this.term = term;
+        this.index = index;
+        this.kind = kind;
+        this.bytes = bytes.asReadOnlyBuffer();
         this.memory = memory;
-        this.source = source;
     }
 
     /**
@@ -53,7 +43,17 @@ public final class Entry implements AutoCloseable {
      * @throws IllegalArgumentException if the bytes are not a Protobuf message
      */
     public static Entry at(ByteBuffer bytes, RefCount memory) {
-        return new Entry(bytes, memory, null);
+        long term = 0;
+        long index = 0;
+        LogEntryBodyCase kind = LogEntryBodyCase.LOGENTRYBODY_NOT_SET;
+        for (ProtoFieldScanner field = new ProtoFieldScanner(bytes); field.next(); ) {
+            switch (field.number()) {
+                case LogEntryProto.TERM_FIELD_NUMBER -> term = field.value();
+                case LogEntryProto.INDEX_FIELD_NUMBER -> index = field.value();
+                default -> kind = Objects.requireNonNullElse(LogEntryBodyCase.forNumber(field.number()), kind);
+            }
+        }
+        return new Entry(term, index, kind, bytes.slice(), memory);
     }
 
     /** Serializes an entry into pooled memory. */
@@ -68,13 +68,40 @@ public final class Entry implements AutoCloseable {
             buffer.release();
             throw new UncheckedIOException("entry " + entry.getIndex() + " does not have its serialized size", e);
         }
-        return new Entry(buffer.nioBuffer(0, size), RefCount.of(buffer), entry);
+        return new Entry(
+                entry.getTerm(),
+                entry.getIndex(),
+                entry.getLogEntryBodyCase(),
+                buffer.nioBuffer(0, size),
+                RefCount.of(buffer));
     }
 
+    /**
+     * Serializes a command, which is given in parts, into pooled memory.
+     *
+     * @param clientId Ratis needs this and {@code callId} when it truncates the entry
+     */
+    public static Entry ofCommand(long term, long index, ByteString clientId, long callId, List<ByteBuffer> parts) {
+        ByteString command = ByteString.EMPTY;
+        for (ByteBuffer part : parts) {
+            command = command.concat(UnsafeByteOperations.unsafeWrap(part)); // links them
+        }
+        return of(LogEntryProto.newBuilder()
+                .setTerm(term)
+                .setIndex(index)
+                .setStateMachineLogEntry(StateMachineLogEntryProto.newBuilder()
+                        .setLogData(command)
+                        .setClientId(clientId)
+                        .setCallId(callId))
+                .build());
+    }
+
+    @Override
     public long term() {
         return term;
     }
 
+    @Override
     public long index() {
         return index;
     }
@@ -83,6 +110,7 @@ public final class Entry implements AutoCloseable {
         return TermIndex.valueOf(term, index);
     }
 
+    @Override
     public LogEntryBodyCase kind() {
         return kind;
     }
@@ -105,15 +133,24 @@ public final class Entry implements AutoCloseable {
         return bytes.duplicate();
     }
 
-    /** Returns an object that stays valid after the release. */
+    @Override
     public LogEntryProto parse() throws IOException {
-        LogEntryProto parsed = source;
-        return parsed != null ? parsed : LogEntryProto.parseFrom(bytes());
+        return LogEntryProto.parseFrom(bytes());
     }
 
-    /** Frees the heap that the parsed form takes, if the entry was made from one. */
-    public void forgetParsed() {
-        source = null;
+    @Override
+    public ByteBuffer command() {
+        memory.requireHeld();
+        return commandIn(bytes).orElseGet(() -> ByteBuffer.allocate(0));
+    }
+
+    /** Finds the command in a serialized entry without parsing the rest. */
+    public static Optional<ByteBuffer> commandIn(ByteBuffer entry) {
+        var field = new ProtoFieldScanner(entry);
+        return field.enter(LogEntryProto.STATEMACHINELOGENTRY_FIELD_NUMBER)
+                        && field.find(StateMachineLogEntryProto.LOGDATA_FIELD_NUMBER)
+                ? Optional.of(field.content())
+                : Optional.empty();
     }
 
     /** Returns copies on the heap, which need no release. */
@@ -122,7 +159,8 @@ public final class Entry implements AutoCloseable {
     }
 
     private Entry copy() {
-        return new Entry(ByteBuffer.allocate(size()).put(bytes()).flip(), new RefCount(() -> {}), source);
+        return new Entry(
+                term, index, kind, ByteBuffer.allocate(size()).put(bytes()).flip(), new RefCount(() -> {}));
     }
 
     /** Adds a holder. Returns false if the last one has released the entry. */

@@ -1,7 +1,6 @@
 package io.walnut.node.raft.entry;
 
 import java.nio.ByteBuffer;
-import java.util.Optional;
 
 /**
  * Steps through the fields of a serialized Protobuf message without copying them. Throws {@link IllegalArgumentException} if the bytes
@@ -14,31 +13,46 @@ public final class ProtoFieldScanner {
     private static final int WIRE_32_BIT = 5;
 
     private final ByteBuffer message;
+    private int position;
+    private int limit;
     private int key;
     private int start;
     private int contentStart;
     private long value;
 
+    /** Leaves the position of the buffer as it is. */
     public ProtoFieldScanner(ByteBuffer message) {
-        this.message = message.slice();
+        this.message = message;
+        this.position = message.position();
+        this.limit = message.limit();
     }
 
-    /** Returns the content of the first field with this number that holds bytes or a message. */
-    public static Optional<ByteBuffer> find(ByteBuffer message, int number) {
-        for (ProtoFieldScanner field = new ProtoFieldScanner(message); field.next(); ) {
-            if (field.holdsBytes() && field.number() == number) {
-                return Optional.of(field.content());
+    /** Moves to the next field with this number that holds bytes or a message. Returns false if there is none. */
+    public boolean find(int number) {
+        while (next()) {
+            if (holdsBytes() && number() == number) {
+                return true;
             }
         }
-        return Optional.empty();
+        return false;
+    }
+
+    /** Like {@link #find}, and then continues with the fields of that message. */
+    public boolean enter(int number) {
+        boolean found = find(number);
+        if (found) {
+            limit = position;
+            position = contentStart;
+        }
+        return found;
     }
 
     /** Moves to the next field. Returns false at the end of the message. */
     public boolean next() {
-        if (!message.hasRemaining()) {
+        if (position == limit) {
             return false;
         }
-        start = message.position();
+        start = position;
         key = (int) varint();
         value = 0;
         long length = switch (key & 7) {
@@ -51,11 +65,11 @@ public final class ProtoFieldScanner {
             case WIRE_32_BIT -> Integer.BYTES;
             default -> throw new IllegalArgumentException("field " + number() + " has wire type " + (key & 7));
         };
-        if (length < 0 || length > message.remaining()) {
+        if (length < 0 || length > limit - position) {
             throw new IllegalArgumentException("field " + number() + " is longer than its message");
         }
-        contentStart = message.position();
-        message.position(contentStart + (int) length);
+        contentStart = position;
+        position += (int) length;
         return true;
     }
 
@@ -75,18 +89,18 @@ public final class ProtoFieldScanner {
 
     /** Returns a view of the field without its key and length. */
     public ByteBuffer content() {
-        return message.slice(contentStart, message.position() - contentStart);
+        return message.slice(contentStart, position - contentStart);
     }
 
     /** Returns a view of the field with its key and length. */
     public ByteBuffer whole() {
-        return message.slice(start, message.position() - start);
+        return message.slice(start, position - start);
     }
 
     private long varint() {
         long result = 0;
-        for (int shift = 0; shift < Long.SIZE && message.hasRemaining(); shift += 7) {
-            byte next = message.get();
+        for (int shift = 0; shift < Long.SIZE && position < limit; shift += 7) {
+            byte next = message.get(position++);
             result |= (next & 0x7fL) << shift;
             if (next >= 0) {
                 return result;

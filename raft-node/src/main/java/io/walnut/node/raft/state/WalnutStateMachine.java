@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
@@ -16,7 +17,6 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.Message;
-import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.Applier;
@@ -26,8 +26,6 @@ import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.statemachine.StateMachineStorage;
 import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.statemachine.impl.BaseStateMachine;
-import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
-import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.apache.ratis.util.function.CheckedSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -40,8 +38,7 @@ import org.slf4j.LoggerFactory;
  * <p>Threads: one thread at a time applies commands, captures the state for snapshots and reloads it. Another one writes
  * the snapshots. Ratis calls {@link #pause} from a third, with the server's lock held.
  */
-public final class WalnutStateMachine extends BaseStateMachine
-        implements Applier.Commands, Applier.Snapshots, Applier.Gate {
+public final class WalnutStateMachine extends BaseStateMachine implements Applier.Commands, Applier.Snapshots {
     private static final Logger LOG = LoggerFactory.getLogger(WalnutStateMachine.class);
 
     private final ReplicatedState state;
@@ -50,6 +47,7 @@ public final class WalnutStateMachine extends BaseStateMachine
     private final SkipRule skipRule;
     private final ScheduledExecutorService timer;
     private final Consumer<Throwable> onLogFailed;
+    private final PendingCommands pending = new PendingCommands();
 
     /** Total size of the commands applied since the last snapshot. */
     private final AtomicLong bytesSinceSnapshot = new AtomicLong();
@@ -127,61 +125,48 @@ public final class WalnutStateMachine extends BaseStateMachine
 
     @Override
     public void close() {
+        pending.close();
         storage.storeTerms();
         getLifeCycle().checkStateAndClose();
     }
 
     // ---- commands
 
-    @Override
-    public TransactionContext startTransaction(RaftClientRequest request) throws IOException {
-        TransactionContext transaction = super.startTransaction(request);
-        return skipRule.isTentative() ? transaction.setException(skipping()) : transaction;
+    /** Returns the commands whose results this state machine hands to their callers. */
+    public PendingCommands pending() {
+        return pending;
     }
 
-    private static IOException skipping() {
-        return new IOException("this node is skipping entries that cannot be applied; try again");
-    }
-
-    @Override
-    public TransactionContext preAppendTransaction(TransactionContext transaction) {
-        RaftClientRequest request = transaction.getClientRequest();
-        if (request != null && request.getMessage() instanceof Submission submission) {
-            submission.markAppended();
+    /** Throws while neither a new command nor a snapshot may depend on the state. See {@link SkipRule#isTentative}. */
+    public void requireNoTentativeSkip() throws IOException {
+        if (skipRule.isTentative()) {
+            throw new IOException("this node is skipping entries that cannot be applied; try again");
         }
-        return transaction;
     }
 
+    @Override
+    public void notifyNotLeader(Collection<TransactionContext> unused) {
+        pending.abandon(getId() + " is no longer the leader");
+    }
+
+    /** {@link Applier} does not call this, but the inherited method would ignore the command. */
     @Override
     public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
-        LogEntryProto entry = transaction.getLogEntry();
-        ByteBuffer result = applyFromCache(entry.getIndex());
-        if (result == null) {
-            ByteString command = entry.getStateMachineLogEntry().getLogData();
-            result = apply(entry.getTerm(), entry.getIndex(), command.asReadOnlyByteBuffer());
-        }
-        return CompletableFuture.completedFuture(Message.valueOf(UnsafeByteOperations.unsafeWrap(result)));
-    }
-
-    /** Uses the log's serialized entry, because the parts of a {@link Submission} would have to be copied into one buffer. */
-    private @Nullable ByteBuffer applyFromCache(long index) {
-        RaftServer.Division member = division;
-        return member != null && member.getRaftLog() instanceof Applier.Cache log
-                ? log.applyCached(index, Long.MAX_VALUE, this)
-                : null;
+        throw new IllegalStateException("entry " + transaction.getLogEntry().getIndex() + " has bypassed the applier");
     }
 
     @Override
-    public boolean mayApply(ByteBuffer command) {
+    public boolean mayApply(long index, ByteBuffer command) {
         RaftServer.Division member = division;
-        return !skipRule.holds(getLastAppliedTermIndex().getIndex() + 1)
-                && (state.mayApply(command)
-                        || member == null
-                        || member.getRaftConf().getPeer(getId(), RaftPeerRole.FOLLOWER) != null);
+        return pending.isNext(index)
+                || (!skipRule.holds(index)
+                        && (state.mayApply(command)
+                                || member == null
+                                || member.getRaftConf().getPeer(getId(), RaftPeerRole.FOLLOWER) != null));
     }
 
     @Override
-    public ByteBuffer apply(long term, long index, ByteBuffer command) {
+    public void apply(long term, long index, ByteBuffer command) {
         int size = command.remaining();
         storage.recordCommand(term, index, command);
         ByteBuffer result;
@@ -198,7 +183,7 @@ public final class WalnutStateMachine extends BaseStateMachine
         updateLastAppliedTermIndex(term, index);
         applied.advance(index);
         commitMarks.accept(index);
-        return result;
+        pending.applied(term, index, result);
     }
 
     /** Every term begins with an entry that is not a command, so every change of term passes through here. */
@@ -246,9 +231,7 @@ public final class WalnutStateMachine extends BaseStateMachine
         if (at.getIndex() < 0) {
             return () -> RaftLog.INVALID_LOG_INDEX;
         }
-        if (skipRule.isTentative()) {
-            throw skipping();
-        }
+        requireNoTentativeSkip();
         SnapshotPoint point = new SnapshotPoint(at, configuration);
         long bytes = bytesSinceSnapshot.get();
         ReplicatedState.Capture capture = state.capture();

@@ -1,12 +1,11 @@
 package io.walnut.node.raft.storage;
 
-import io.walnut.node.raft.entry.ProtoFieldScanner;
+import io.walnut.node.raft.entry.Entry;
 import io.walnut.wal.logs.command.ReducedEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
-import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 
@@ -28,10 +27,6 @@ public final class EntryBytes {
      *     returned whole
      */
     public static Optional<ByteBuffer> command(ByteBuffer entry) {
-        if (ReducedEntry.isIn(entry)) {
-            return Optional.of(entry.slice());
-        }
-        return ProtoFieldScanner.find(entry, LogEntryProto.STATEMACHINELOGENTRY_FIELD_NUMBER)
-                .flatMap(part -> ProtoFieldScanner.find(part, StateMachineLogEntryProto.LOGDATA_FIELD_NUMBER));
+        return ReducedEntry.isIn(entry) ? Optional.of(entry.slice()) : Entry.commandIn(entry);
     }
 }

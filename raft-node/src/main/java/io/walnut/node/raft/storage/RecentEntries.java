@@ -1,7 +1,6 @@
 package io.walnut.node.raft.storage;
 
 import io.walnut.node.raft.entry.Entry;
-import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
@@ -23,8 +22,6 @@ final class RecentEntries {
     private long first;
     private long end;
     private long bytes;
-    /** The first entry that may still have its parsed form. */
-    private long firstParsed;
 
     /**
      * @param capacity a power of two
@@ -47,7 +44,7 @@ final class RecentEntries {
         while (first < index && isOverLimit(index)) {
             drop(first++);
         }
-        forgetParsedUpTo(Math.min(applied, index - 1));
+
         slots.set((int) index & mask, entry.retain());
         end = index + 1;
     }
@@ -61,15 +58,6 @@ final class RecentEntries {
         return first <= applied
                 ? bytes > maxAppliedBytes || newest - first > Math.min(mask, MAX_APPLIED_ENTRIES)
                 : bytes > maxBytes || newest - first > mask;
-    }
-
-    /**
-     * Drops the parsed form that a leader's entries also have, because the garbage collector would copy it while all threads are paused.
-     */
-    private void forgetParsedUpTo(long last) {
-        for (firstParsed = Math.max(firstParsed, first); firstParsed <= last; firstParsed++) {
-            Objects.requireNonNull(slots.get((int) firstParsed & mask)).forgetParsed();
-        }
     }
 
     /** Forgets the entries from {@code index} on; the next put is at {@code index}. */
@@ -89,7 +77,6 @@ final class RecentEntries {
         }
         first = index;
         end = index;
-        firstParsed = index;
     }
 
     /** The caller must release the result. */

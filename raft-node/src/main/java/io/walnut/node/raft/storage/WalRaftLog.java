@@ -4,7 +4,6 @@ import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.AppendTraces;
 import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.raft.entry.SkipAttribute;
-import io.walnut.node.raft.state.Submission;
 import io.walnut.node.raft.storage.VisibleEntries.Bounds;
 import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.node.task.CriticalSection;
@@ -30,7 +29,6 @@ import java.util.function.Consumer;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
-import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.exceptions.AlreadyClosedException;
 import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.server.impl.RaftLogSeam;
@@ -191,13 +189,20 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
 
     @Override
     protected CompletableFuture<Long> appendEntryImpl(LogEntryProto entry, @Nullable TransactionContext context) {
-        RaftClientRequest request = context == null ? null : context.getClientRequest();
-        Submission submission = request != null && request.getMessage() instanceof Submission own ? own : null;
-        if (submission != null) {
-            traces().add(entry.getIndex(), submission.trace());
-        }
         try (Entry serialized = Entry.of(entry)) {
-            return write(List.of(serialized), submission != null && submission.isStaged());
+            return appendOwn(serialized, false);
+        }
+    }
+
+    /**
+     * Appends an entry of this member as the leader. The caller must hold the division's lock.
+     *
+     * @param staged whether the caller calls {@link #sync} soon
+     * @return completes when the entry is durable. If it fails, so does the log
+     */
+    public CompletableFuture<Long> appendOwn(Entry entry, boolean staged) {
+        try {
+            return write(List.of(entry), staged);
         } catch (WalStorageFullException e) {
             fail(e); // Ratis relies on a leader's own append
             return CompletableFuture.failedFuture(e);
@@ -221,8 +226,8 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
     }
 
     /**
-     * Makes all entries durable in the calling thread, which must hold no lock. No other thread writes those of a staged
-     * {@link Submission} or of a {@link LeaderRequest}. Afterwards the caller must let a leader commit.
+     * Makes all entries durable in the calling thread, which must hold no lock. No other thread writes staged ones, or
+     * those of a {@link LeaderRequest}. Afterwards the caller must let a leader commit.
      */
     public void sync() {
         flushed.sync();
@@ -344,40 +349,11 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
     // ---- reading
 
     @Override
-    public @Nullable LogEntryProto cached(long index) throws IOException {
-        try (Entry entry = visible.cached(index)) {
-            return entry == null ? null : entry.parse();
-        }
-    }
-
-    @Override
-    public @Nullable ByteBuffer applyCached(long index, long beforeTerm, Applier.Commands commands) {
-        try (Entry entry = visible.cached(index)) {
-            return apply(entry, beforeTerm, commands);
-        }
-    }
-
-    @Override
-    public @Nullable ByteBuffer applyStored(long index, long beforeTerm, Applier.Commands commands) throws IOException {
-        try (Entry entry = serialized(index)) {
-            return apply(entry, beforeTerm, commands);
-        }
-    }
-
-    private static @Nullable ByteBuffer apply(@Nullable Entry entry, long beforeTerm, Applier.Commands commands) {
-        if (entry == null || entry.kind() != LogEntryBodyCase.STATEMACHINELOGENTRY || entry.term() >= beforeTerm) {
-            return null;
-        }
-        return commands.apply(
-                entry.term(), entry.index(), EntryBytes.command(entry.bytes()).orElseGet(() -> ByteBuffer.allocate(0)));
-    }
-
-    /** Returns an entry without parsing it, if it is in memory. The caller must release it. */
     public @Nullable Entry serializedIfCached(long index) {
         return visible.cached(index);
     }
 
-    /** Returns an entry without parsing it, or null if there is none. May wait for the disk. The caller must release it. */
+    @Override
     public @Nullable Entry serialized(long index) throws IOException {
         checkLogState();
         return visible.serialized(index, index <= getLastCommittedIndex());

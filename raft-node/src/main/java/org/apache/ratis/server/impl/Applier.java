@@ -15,6 +15,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
 import org.apache.ratis.protocol.exceptions.AlreadyClosedException;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
@@ -53,7 +54,7 @@ public final class Applier extends StateMachineUpdater {
     private volatile long applied;
     private volatile boolean stopping;
     private volatile @Nullable Throwable failure;
-    /** Whether the {@link Gate} has refused the next entry. */
+    /** Whether {@link Commands#mayApply} has postponed the next entry. */
     private volatile boolean held;
 
     private volatile boolean writing;
@@ -62,15 +63,12 @@ public final class Applier extends StateMachineUpdater {
     /** Whether the thread that holds the server's lock will apply its commits after releasing it. Guarded by that lock. */
     private boolean deferred;
 
-    /** A state machine that needs no transaction to apply a command. */
+    /** A state machine that needs no transaction to apply a command, and answers its caller itself. A command is valid only during a call. */
     public interface Commands {
-        /** The command is valid only during the call. */
-        ByteBuffer apply(long term, long index, ByteBuffer command);
-    }
+        /** Returns false to postpone a command, and with it all later entries. */
+        boolean mayApply(long index, ByteBuffer command);
 
-    /** A state machine that can postpone a command for which no caller waits, and with it all later entries. */
-    public interface Gate {
-        boolean mayApply(ByteBuffer command);
+        void apply(long term, long index, ByteBuffer command);
     }
 
     /** A state machine that can go on applying while a snapshot is written. */
@@ -79,18 +77,33 @@ public final class Applier extends StateMachineUpdater {
         CheckedSupplier<Long, IOException> beginSnapshot() throws IOException;
     }
 
+    /** An entry as the log stores it. Closing releases its bytes. */
+    public interface SerializedEntry extends AutoCloseable {
+        long term();
+
+        long index();
+
+        LogEntryBodyCase kind();
+
+        /** Returns a view of the command, which is empty if the entry has none. */
+        ByteBuffer command();
+
+        /** Returns an object that stays valid after the release. */
+        LogEntryProto parse() throws IOException;
+
+        @Override
+        void close();
+    }
+
     /** Access to the entries of a log that is cheaper than Ratis's. */
     public interface Cache {
+        /** Returns an entry without parsing it, if it is in memory. The caller must release it. */
         @Nullable
-        LogEntryProto cached(long index) throws IOException;
+        SerializedEntry serializedIfCached(long index);
 
-        /** Applies an entry without parsing or copying it. Returns its result, or null unless it is in memory and a command of an earlier term. */
+        /** Returns an entry without parsing it, or null if there is none. May wait for the disk. The caller must release it. */
         @Nullable
-        ByteBuffer applyCached(long index, long beforeTerm, Commands commands);
-
-        /** Like {@link #applyCached}, but reads the entry from the disk if it is not in memory. */
-        @Nullable
-        ByteBuffer applyStored(long index, long beforeTerm, Commands commands) throws IOException;
+        SerializedEntry serialized(long index) throws IOException;
 
         /** Entries up to this index have been applied. */
         void applied(long index);
@@ -196,14 +209,12 @@ public final class Applier extends StateMachineUpdater {
         try {
             long begin = System.nanoTime();
             while (!stopping && isDue(log.getLastCommittedIndex()) && System.nanoTime() - begin < MAX_INLINE_NANOS) {
-                if (applyUnanswered(false)) {
-                    continue;
+                try (SerializedEntry entry = cache.serializedIfCached(applied + 1)) {
+                    if (entry == null || entry.kind() == LogEntryBodyCase.CONFIGURATIONENTRY) {
+                        return;
+                    }
+                    apply(entry);
                 }
-                LogEntryProto entry = cache.cached(applied + 1);
-                if (entry == null || entry.hasConfigurationEntry()) {
-                    return;
-                }
-                apply(entry);
             }
         } catch (IOException | RuntimeException | Error e) {
             failure = e;
@@ -217,35 +228,19 @@ public final class Applier extends StateMachineUpdater {
         return applied < committed && !reload.get() && failure == null && !held;
     }
 
-    /**
-     * Applies or postpones the next entry, and returns true, if it is a command whose result no caller waits for. Only a leader sends
-     * replies, and only for the commands of its own term.
-     */
-    private boolean applyUnanswered(boolean mayRead) throws IOException {
-        if (!(stateMachine instanceof Commands commands)) {
-            return false;
-        }
-        long next = applied + 1;
-        long beforeTerm = server.getInfo().isLeader() ? server.getState().getCurrentTerm() : Long.MAX_VALUE;
-        Commands gated = (term, index, command) -> {
-            if (stateMachine instanceof Gate gate && !gate.mayApply(command)) {
+    /** Applies or postpones the next entry. */
+    private void apply(SerializedEntry entry) throws IOException {
+        if (entry.kind() == LogEntryBodyCase.STATEMACHINELOGENTRY && stateMachine instanceof Commands commands) {
+            ByteBuffer command = entry.command();
+            if (!commands.mayApply(entry.index(), command)) {
                 held = true;
-                return command;
+                return;
             }
-            return commands.apply(term, index, command);
-        };
-        ByteBuffer result =
-                mayRead ? cache.applyStored(next, beforeTerm, gated) : cache.applyCached(next, beforeTerm, gated);
-        boolean done = result != null;
-        if (done && !held) {
-            advance(next);
+            commands.apply(entry.term(), entry.index(), command);
+        } else {
+            var _ = server.applyLogToStateMachine(entry.parse()); // our state machine has finished when this returns
         }
-        return done;
-    }
-
-    private void apply(LogEntryProto entry) throws IOException {
-        var _ = server.applyLogToStateMachine(entry); // our state machine has finished when this returns
-        advance(entry.getIndex());
+        advance(entry.index());
     }
 
     private void advance(long index) {
@@ -291,12 +286,10 @@ public final class Applier extends StateMachineUpdater {
                 advance(stateMachine.getLastAppliedTermIndex().getIndex());
             }
             for (long committed = log.getLastCommittedIndex(); isDue(committed) && !stopping; ) {
-                if (applyUnanswered(true)) {
-                    continue;
-                }
-                LogEntryProto entry = log.get(applied + 1);
-                if (!reload.get()) {
-                    apply(Objects.requireNonNull(entry, "a committed entry is missing"));
+                try (SerializedEntry entry = cache.serialized(applied + 1)) {
+                    if (!reload.get()) {
+                        apply(Objects.requireNonNull(entry, "a committed entry is missing"));
+                    }
                 }
             }
             CompletableFuture<Long> asked =

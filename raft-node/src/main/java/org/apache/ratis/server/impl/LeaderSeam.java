@@ -5,6 +5,8 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.function.LongFunction;
 import java.util.function.Predicate;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
@@ -106,20 +108,32 @@ public final class LeaderSeam {
         }
     }
 
+    /**
+     * Lets a leader append to its log, and then wakes its senders. Returns nothing if this member does not lead, or is stepping down.
+     *
+     * @param append is given the term, and runs with the division's lock held
+     */
+    public static <T> Optional<T> append(RaftServer.Division division, LongFunction<T> append) {
+        RaftServerImpl server = (RaftServerImpl) division;
+        return Applier.appending(server, () -> {
+            LeaderStateImpl leader;
+            T result;
+            synchronized (server) {
+                leader = server.getRole().getLeaderState().orElse(null);
+                if (leader == null
+                        || server.getTransferLeadership().isSteppingDown()
+                        || !server.getRaftLog().isOpened()) {
+                    return Optional.empty();
+                }
+                result = append.apply(leader.getCurrentTerm());
+            }
+            leader.notifySenders();
+            return Optional.of(result);
+        });
+    }
+
     /** Appends an entry that says that {@code index} is committed, if this member leads and has not said so yet. */
     public static void markCommitted(RaftServer.Division division, long index) {
-        RaftServerImpl server = (RaftServerImpl) division;
-        var _ = Applier.appending(server, () -> {
-            synchronized (server) {
-                LeaderStateImpl leader = server.getRole().getLeaderState().orElse(null);
-                if (leader != null
-                        && !server.getTransferLeadership().isSteppingDown()
-                        && server.getRaftLog().isOpened()) {
-                    server.getRaftLog().appendMetadata(leader.getCurrentTerm(), index);
-                    leader.notifySenders();
-                }
-            }
-            return index;
-        });
+        var _ = append(division, term -> division.getRaftLog().appendMetadata(term, index));
     }
 }
