@@ -1,7 +1,11 @@
 package io.walnut.node.raft.entry;
 
+import static org.apache.ratis.thirdparty.com.google.protobuf.WireFormat.WIRETYPE_LENGTH_DELIMITED;
+import static org.apache.ratis.thirdparty.com.google.protobuf.WireFormat.WIRETYPE_VARINT;
+
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.walnut.node.net.BufferPool;
+import io.walnut.wal.logs.Varint;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -15,7 +19,6 @@ import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedOutputStream;
-import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 
 /**
  * A serialized {@code LogEntryProto}, as the WAL stores it and the sockets carry it. Its bytes are valid while its {@link RefCount} has a
@@ -77,23 +80,55 @@ public final class Entry implements Applier.SerializedEntry {
     }
 
     /**
-     * Serializes a command, which is given in parts, into pooled memory.
+     * Serializes a command, which is given in parts, into pooled memory. The bytes are those that {@link #of} would write.
      *
      * @param clientId Ratis needs this and {@code callId} when it truncates the entry
      */
     public static Entry ofCommand(long term, long index, ByteString clientId, long callId, List<ByteBuffer> parts) {
-        ByteString command = ByteString.EMPTY;
+        int commandBytes = 0;
         for (ByteBuffer part : parts) {
-            command = command.concat(UnsafeByteOperations.unsafeWrap(part)); // links them
+            commandBytes += part.remaining();
         }
-        return of(LogEntryProto.newBuilder()
-                .setTerm(term)
-                .setIndex(index)
-                .setStateMachineLogEntry(StateMachineLogEntryProto.newBuilder()
-                        .setLogData(command)
-                        .setClientId(clientId)
-                        .setCallId(callId))
-                .build());
+        int bodyBytes = fieldBytes(commandBytes)
+                + commandBytes
+                + fieldBytes(clientId.size())
+                + clientId.size()
+                + fieldBytes(callId);
+        int size = fieldBytes(term) + fieldBytes(index) + fieldBytes(bodyBytes) + bodyBytes;
+        ByteBuf buffer = BufferPool.ALLOCATOR.directBuffer(size, size);
+        ByteBuffer bytes = buffer.nioBuffer(0, size);
+        putField(bytes, LogEntryProto.TERM_FIELD_NUMBER, WIRETYPE_VARINT, term);
+        putField(bytes, LogEntryProto.INDEX_FIELD_NUMBER, WIRETYPE_VARINT, index);
+        putField(bytes, LogEntryProto.STATEMACHINELOGENTRY_FIELD_NUMBER, WIRETYPE_LENGTH_DELIMITED, bodyBytes);
+        putField(bytes, StateMachineLogEntryProto.LOGDATA_FIELD_NUMBER, WIRETYPE_LENGTH_DELIMITED, commandBytes);
+        for (ByteBuffer part : parts) {
+            bytes.put(bytes.position(), part, part.position(), part.remaining())
+                    .position(bytes.position() + part.remaining());
+        }
+        putField(bytes, StateMachineLogEntryProto.CLIENTID_FIELD_NUMBER, WIRETYPE_LENGTH_DELIMITED, clientId.size());
+        clientId.copyTo(bytes);
+        putField(bytes, StateMachineLogEntryProto.CALLID_FIELD_NUMBER, WIRETYPE_VARINT, callId);
+        return new Entry(term, index, LogEntryBodyCase.STATEMACHINELOGENTRY, bytes.flip(), RefCount.of(buffer));
+    }
+
+    /** Writes the key and the length that precede this entry as a field of another message. */
+    public void putPrefix(ByteBuffer message, int number) {
+        putField(message, number, WIRETYPE_LENGTH_DELIMITED, size());
+    }
+
+    public int prefixBytes() {
+        return fieldBytes(size());
+    }
+
+    /** Writes the key of a field with a number below 16, and its value or length. Protobuf leaves out a 0. */
+    private static void putField(ByteBuffer bytes, int number, int wireType, long value) {
+        if (value != 0) {
+            Varint.put(bytes.put((byte) (number << 3 | wireType)), value);
+        }
+    }
+
+    private static int fieldBytes(long value) {
+        return value == 0 ? 0 : 1 + Varint.size(value);
     }
 
     @Override
@@ -107,7 +142,7 @@ public final class Entry implements Applier.SerializedEntry {
     }
 
     public TermIndex termIndex() {
-        return TermIndex.valueOf(term, index);
+        return new EntryId(term, index);
     }
 
     @Override

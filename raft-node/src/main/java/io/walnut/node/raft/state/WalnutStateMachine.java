@@ -1,6 +1,7 @@
 package io.walnut.node.raft.state;
 
 import io.walnut.node.metrics.NodeEvents;
+import io.walnut.node.raft.entry.EntryId;
 import io.walnut.node.raft.state.StateStorage.SnapshotPoint;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -180,7 +181,7 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
             throw e;
         }
         bytesSinceSnapshot.addAndGet(size);
-        updateLastAppliedTermIndex(term, index);
+        updateLastAppliedTermIndex(new EntryId(term, index));
         applied.advance(index);
         commitMarks.accept(index);
         pending.applied(term, index, result);

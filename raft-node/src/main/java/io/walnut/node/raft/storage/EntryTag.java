@@ -1,5 +1,6 @@
 package io.walnut.node.raft.storage;
 
+import io.walnut.node.raft.entry.EntryId;
 import io.walnut.wal.logs.command.ReducedEntry;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
@@ -66,7 +67,7 @@ public final class EntryTag {
     }
 
     static TermIndex termIndex(long tag, long index) {
-        return TermIndex.valueOf(term(tag), index);
+        return new EntryId(term(tag), index);
     }
 
     static LogEntryHeader header(long tag, long index) {

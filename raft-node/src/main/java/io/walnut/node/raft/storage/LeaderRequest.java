@@ -1,5 +1,6 @@
 package io.walnut.node.raft.storage;
 
+import io.walnut.node.raft.entry.EntryId;
 import java.util.function.Supplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -27,7 +28,7 @@ public final class LeaderRequest {
 
     public static LeaderRequest of(AppendEntriesRequestProto request) {
         // Before the very first entry, Ratis names none or one of term 0.
-        TermIndex previous = TermIndex.valueOf(request.getPreviousLog());
+        TermIndex previous = EntryId.of(request.getPreviousLog());
         return new LeaderRequest(request.getLeaderTerm(), previous.getTerm() > 0 ? previous : null);
     }
 

@@ -21,6 +21,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -251,13 +252,7 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
             checkLogState();
             Batch batch = new Batch();
             for (Entry entry : entries) {
-                // Ratis skips metadata entries, and reads only the term and the index of the others.
-                if (entry.kind() != LogEntryBodyCase.METADATAENTRY) {
-                    validateLogEntry(LogEntryProto.newBuilder()
-                            .setTerm(entry.term())
-                            .setIndex(entry.index())
-                            .build());
-                }
+                requireInOrder(entry);
                 storeNeededVersion(entry);
                 visible.append(entry, batch, staged);
             }
@@ -272,6 +267,17 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
             return CompletableFuture.failedFuture(e);
         } finally {
             flushed.catchUp();
+        }
+    }
+
+    /** Makes the checks of {@link #validateLogEntry}, which would need a parsed entry. */
+    private void requireInOrder(Entry entry) {
+        TermIndex last = Objects.requireNonNullElse(visible.lastTermIndex(), TermIndex.INITIAL_VALUE);
+        if (entry.kind() != LogEntryBodyCase.METADATAENTRY
+                && (entry.term() < last.getTerm()
+                        || entry.index() != Math.max(last.getIndex(), getSnapshotIndex()) + 1)) {
+            throw new IllegalStateException(getName() + ": " + entry + " does not follow the last entry " + last
+                    + " and the snapshot at " + getSnapshotIndex());
         }
     }
 

@@ -38,13 +38,14 @@ public final class FollowerFastPath {
         synchronized (server) {
             FollowerState follower = server.getRole().getFollowerState().orElse(null);
             RaftPeerId leader = state.getLeaderId();
+            TermIndex last = server.isRunning() ? state.getLog().getLastEntryTermIndex() : null;
             if (follower == null
-                    || !server.isRunning()
                     || state.getCurrentTerm() != term
                     || leader == null
                     || !leader.toByteString().equals(request.getServerRequest().getRequestorId())
-                    || !TermIndex.valueOf(request.getPreviousLog())
-                            .equals(state.getLog().getLastEntryTermIndex())) {
+                    || last == null
+                    || last.getTerm() != request.getPreviousLog().getTerm()
+                    || last.getIndex() != request.getPreviousLog().getIndex()) {
                 return null;
             }
             follower.updateLastRpcTime(FollowerState.UpdateType.APPEND_START);

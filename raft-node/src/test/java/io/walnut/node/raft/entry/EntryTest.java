@@ -9,10 +9,15 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.UUID;
+import java.util.stream.LongStream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.MetadataProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.LogProtoUtils;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.junit.jupiter.api.Test;
 
@@ -49,8 +54,15 @@ class EntryTest {
                                 expected.getIndex(),
                                 expected.getLogEntryBodyCase(),
                                 ByteBuffer.wrap(expected.toByteArray()));
-                assertThat(Entry.at(entry.bytes(), new RefCount(() -> {})).parse())
-                        .isEqualTo(expected);
+                Entry scanned = Entry.at(entry.bytes(), new RefCount(() -> {}));
+                assertThat(List.of(scanned.term(), scanned.index(), scanned.kind(), scanned.command(), scanned.parse()))
+                        .as("seed " + seed)
+                        .containsExactly(
+                                entry.term(),
+                                entry.index(),
+                                entry.kind(),
+                                expected.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer(),
+                                expected);
             }
         }
     }
@@ -88,5 +100,44 @@ class EntryTest {
         assertThatIllegalStateException().isThrownBy(entry::bytes);
         assertThatIllegalStateException().isThrownBy(entry::retain);
         assertThatIllegalStateException().isThrownBy(entry::close);
+    }
+
+    @Test
+    void aCommandHasTheBytesThatRatisWouldWrite() {
+        for (int seed = 0; seed < 2_000; seed++) {
+            Random random = new Random(seed);
+            long[] numbers = LongStream.generate(() -> random.nextLong() >>> random.nextInt(64))
+                    .limit(3)
+                    .toArray();
+            byte[] command = new byte[1 + random.nextInt(1 << random.nextInt(16))];
+            random.nextBytes(command);
+            int cut = random.nextInt(command.length + 1);
+            List<ByteBuffer> parts = List.of(
+                    ByteBuffer.wrap(command, 0, cut),
+                    ByteBuffer.wrap(command, cut, command.length - cut).asReadOnlyBuffer());
+            ClientId client = ClientId.valueOf(new UUID(random.nextLong(), random.nextLong()));
+            var body = LogProtoUtils.toStateMachineLogEntryProto(
+                    client, numbers[2], StateMachineLogEntryProto.Type.WRITE, ByteString.copyFrom(command), null);
+            try (Entry entry = Entry.ofCommand(numbers[0], numbers[1], client.toByteString(), numbers[2], parts)) {
+                assertThat(entry.bytes())
+                        .as("seed " + seed)
+                        .isEqualTo(ByteBuffer.wrap(LogProtoUtils.toLogEntryProto(body, numbers[0], numbers[1])
+                                .toByteArray()));
+                assertThat(parts.getLast().position()).isEqualTo(cut);
+            }
+        }
+    }
+
+    @Test
+    void anIdIsInterchangeableWithThatOfRatis() {
+        Random random = new Random(1);
+        for (int i = 0; i < 200; i++) {
+            TermIndex theirs = TermIndex.valueOf(random.nextInt(3), random.nextInt(-1, 3));
+            TermIndex other = TermIndex.valueOf(random.nextInt(3), random.nextInt(-1, 3));
+            TermIndex ours = EntryId.of(theirs.toProto());
+            assertThat(ours).hasSameHashCodeAs(theirs).hasToString(theirs.toString());
+            assertThat(List.of(ours.equals(other), other.equals(ours))).containsOnly(theirs.equals(other));
+            assertThat(ours.compareTo(other)).isEqualTo(theirs.compareTo(other));
+        }
     }
 }
