@@ -92,9 +92,14 @@ public final class ProtoFieldScanner {
         return message.slice(contentStart, position - contentStart);
     }
 
-    /** Returns a view of the field with its key and length. */
-    public ByteBuffer whole() {
-        return message.slice(start, position - start);
+    /** Returns the position of the field's key in the buffer. */
+    public int start() {
+        return start;
+    }
+
+    /** Returns the position after the field. */
+    public int end() {
+        return position;
     }
 
     private long varint() {

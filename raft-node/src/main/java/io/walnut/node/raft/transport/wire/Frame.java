@@ -66,8 +66,8 @@ record Frame(long callId, MessageLite body, List<Entry> entries) {
 
     private static final int MAX_TEXT_CHARS = 1_000;
 
-    /** The key of a field that holds an entry: its number, and the wire type of a message. */
-    private static final int ENTRY_KEY = AppendEntriesRequestProto.ENTRIES_FIELD_NUMBER << 3 | 2;
+    /** Copying this many bytes of entries costs less than passing them to the socket separately. */
+    private static final int MAX_COPIED_BYTES = 32 << 10;
 
     Frame(long callId, MessageLite body) {
         this(callId, body, List.of());
@@ -77,24 +77,15 @@ record Frame(long callId, MessageLite body, List<Entry> entries) {
         return new Frame(callId, StringValue.of(text.substring(0, Math.min(text.length(), MAX_TEXT_CHARS))));
     }
 
-    /** Sends this frame, and closes the connection if that fails. The socket takes each entry from where it is. */
+    /** Sends this frame, and closes the connection if that fails. */
     void sendTo(Channel channel) {
         try {
-            ByteBuf rest = allButEntries(channel.alloc());
-            try {
-                write(channel, rest.readRetainedSlice(HEADER_BYTES + body.getSerializedSize()));
-                for (Entry entry : entries) {
-                    write(channel, rest.readRetainedSlice(prefixBytes(entry)));
-                    var _ = channel.write(Unpooled.wrappedBuffer(entry.retain().bytes()))
-                            .addListener(written -> {
-                                entry.close();
-                                if (!written.isSuccess()) {
-                                    var _ = channel.close();
-                                }
-                            });
-                }
-            } finally {
-                rest.release();
+            boolean whole = Entry.size(entries) <= MAX_COPIED_BYTES;
+            ByteBuf encoded = encode(channel.alloc(), whole);
+            if (whole) {
+                write(channel, encoded);
+            } else {
+                writeAroundEntries(channel, encoded);
             }
             channel.flush();
         } catch (IOException | RuntimeException | Error e) { // an Error: a mapped file cannot be read, or no memory
@@ -102,51 +93,66 @@ record Frame(long callId, MessageLite body, List<Entry> entries) {
         }
     }
 
+    /** Lets the socket take each entry from where it is. */
+    private void writeAroundEntries(Channel channel, ByteBuf rest) {
+        try {
+            write(channel, rest.readRetainedSlice(HEADER_BYTES + body.getSerializedSize()));
+            for (Entry entry : entries) {
+                write(channel, rest.readRetainedSlice(entry.prefixBytes()));
+                var _ = channel.write(Unpooled.wrappedBuffer(entry.retain().bytes()))
+                        .addListener(written -> {
+                            entry.close();
+                            if (!written.isSuccess()) {
+                                var _ = channel.close();
+                            }
+                        });
+            }
+        } finally {
+            rest.release();
+        }
+    }
+
     private static void write(Channel channel, ByteBuf bytes) {
         var _ = channel.write(bytes, channel.voidPromise());
     }
 
-    /** Returns the header, the body, and the key and length of each entry. */
-    private ByteBuf allButEntries(ByteBufAllocator allocator) throws IOException {
+    /** @param whole if false, the result has only the key and the length of each entry */
+    private ByteBuf encode(ByteBufAllocator allocator, boolean whole) throws IOException {
         int length = body.getSerializedSize();
         for (Entry entry : entries) {
-            length += prefixBytes(entry);
+            length += entry.prefixBytes() + entry.size();
         }
-        ByteBuf frame = allocator.directBuffer(HEADER_BYTES + length);
+        int size = HEADER_BYTES + length - (whole ? 0 : Entry.size(entries));
+        ByteBuf frame = allocator.directBuffer(size);
         try {
-            CodedOutputStream out = CodedOutputStream.newInstance(frame.nioBuffer(HEADER_BYTES, length));
+            ByteBuffer bytes = frame.nioBuffer(0, size).position(HEADER_BYTES);
+            CodedOutputStream out = CodedOutputStream.newInstance(bytes);
             body.writeTo(out);
-            for (Entry entry : entries) {
-                out.writeUInt32NoTag(ENTRY_KEY);
-                out.writeUInt32NoTag(entry.size());
-            }
             out.flush();
-            frame.writeInt(length + Entry.size(entries))
-                    .writeInt(KINDS.indexOf(body.getParserForType()))
-                    .writeLong(callId);
-            frame.writeInt(bodyCrc(frame));
-            frame.writeInt(crc(frame.nioBuffer(0, HEADER_CRC_AT)));
-            return frame.writerIndex(HEADER_BYTES + length).retain();
+            CRC32C crc = new CRC32C();
+            int checked = HEADER_BYTES;
+            for (Entry entry : entries) {
+                entry.putPrefix(bytes, AppendEntriesRequestProto.ENTRIES_FIELD_NUMBER);
+                if (whole) {
+                    bytes.put(entry.bytes());
+                } else {
+                    crc.update(bytes.slice(checked, bytes.position() - checked));
+                    crc.update(entry.bytes());
+                    checked = bytes.position();
+                }
+            }
+            crc.update(bytes.position(checked));
+            bytes.clear()
+                    .putInt(length)
+                    .putInt(KINDS.indexOf(body.getParserForType()))
+                    .putLong(callId)
+                    .putInt((int) crc.getValue());
+            return frame.setInt(HEADER_CRC_AT, crc(bytes.flip()))
+                    .writerIndex(size)
+                    .retain();
         } finally {
             frame.release();
         }
-    }
-
-    private int bodyCrc(ByteBuf allButEntries) {
-        CRC32C crc = new CRC32C();
-        crc.update(allButEntries.nioBuffer(HEADER_BYTES, body.getSerializedSize()));
-        int prefixAt = HEADER_BYTES + body.getSerializedSize();
-        for (Entry entry : entries) {
-            crc.update(allButEntries.nioBuffer(prefixAt, prefixBytes(entry)));
-            crc.update(entry.bytes());
-            prefixAt += prefixBytes(entry);
-        }
-        return (int) crc.getValue();
-    }
-
-    private static int prefixBytes(Entry entry) {
-        return CodedOutputStream.computeUInt32SizeNoTag(ENTRY_KEY)
-                + CodedOutputStream.computeUInt32SizeNoTag(entry.size());
     }
 
     static int crc(ByteBuffer bytes) {

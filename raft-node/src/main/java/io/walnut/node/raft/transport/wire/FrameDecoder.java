@@ -21,10 +21,10 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.Parser;
-import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -167,7 +167,8 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
     }
 
     private Frame decode(ByteBuffer bytes, RefCount memory) throws IOException {
-        verify(fields.getInt(Frame.BODY_CRC_AT), Frame.crc(bytes.duplicate()));
+        verify(fields.getInt(Frame.BODY_CRC_AT), Frame.crc(bytes));
+        bytes.rewind();
         int kind = fields.getInt(Frame.KIND_AT);
         if (kind < 0 || kind >= Frame.KINDS.size()) {
             throw new ProtocolException(
@@ -175,32 +176,31 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
         }
         Parser<? extends MessageLite> parser = Frame.KINDS.get(kind);
         List<Entry> entries = new ArrayList<>();
-        List<ByteBuffer> parts =
-                parser.equals(AppendEntriesRequestProto.parser()) ? split(bytes, memory, entries) : List.of(bytes);
-        ByteBuffer copy = ByteBuffer.allocate(
-                parts.stream().mapToInt(ByteBuffer::remaining).sum());
-        parts.forEach(copy::put);
-        CodedInputStream in = UnsafeByteOperations.unsafeWrap(copy.array()).newCodedInput();
+        ByteString message = parser.equals(AppendEntriesRequestProto.parser())
+                ? split(bytes, memory, entries)
+                : ByteString.copyFrom(bytes);
+        CodedInputStream in = message.newCodedInput();
         in.enableAliasing(true);
         return new Frame(fields.getLong(Frame.CALL_AT), parser.parseFrom(in), entries);
     }
 
-    /** Adds the entries of a request to a list, and returns its other fields. */
-    private static List<ByteBuffer> split(ByteBuffer request, RefCount memory, List<Entry> entries)
-            throws ProtocolException {
-        List<ByteBuffer> others = new ArrayList<>();
+    /** Adds the entries of a request to a list, and returns a copy of its other fields. */
+    private static ByteString split(ByteBuffer request, RefCount memory, List<Entry> entries) throws ProtocolException {
+        ByteString others = ByteString.EMPTY;
         try {
             for (ProtoFieldScanner field = new ProtoFieldScanner(request); field.next(); ) {
                 if (field.holdsBytes() && field.number() == AppendEntriesRequestProto.ENTRIES_FIELD_NUMBER) {
                     entries.add(Entry.at(field.content(), memory));
-                } else {
-                    others.add(field.whole());
+                    if (field.start() > request.position()) {
+                        others = others.concat(ByteString.copyFrom(request, field.start() - request.position()));
+                    }
+                    request.position(field.end());
                 }
             }
         } catch (IllegalArgumentException e) {
             throw new ProtocolException("found a malformed request with entries: " + e.getMessage());
         }
-        return others;
+        return request.hasRemaining() ? others.concat(ByteString.copyFrom(request)) : others;
     }
 
     private static void verify(int expected, int found) throws ProtocolException {

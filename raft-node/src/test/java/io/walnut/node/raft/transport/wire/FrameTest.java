@@ -75,7 +75,7 @@ class FrameTest {
         }
         List<Entry> entries = new ArrayList<>();
         for (int i = random.nextInt(5); i > 0; i--) {
-            byte[] command = new byte[random.nextInt(1 << random.nextInt(16))];
+            byte[] command = new byte[random.nextInt(1 << random.nextInt(18))];
             random.nextBytes(command);
             entries.add(
                     Entry.at(ByteBuffer.wrap(entries(command).getEntries(0).toByteArray()), new RefCount(() -> {})));
