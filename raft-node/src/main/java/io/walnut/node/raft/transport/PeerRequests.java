@@ -50,6 +50,9 @@ public final class PeerRequests {
         return transport.call(peer, lane, request, BytesValue.class).thenApply(BytesValue::getValue);
     }
 
+    /** An interceptor that the requests of Raft itself need not pass. */
+    interface Server extends PeerCall.Interceptor {}
+
     /** Returns an interceptor that answers the requests of this name. Its threads end when they are idle. */
     public static PeerCall.Interceptor serve(String name, Handler handler) {
         ByteString prefix = prefix(name);
@@ -64,7 +67,7 @@ public final class PeerRequests {
                     throw new IllegalStateException("too many requests at once; try again later");
                 });
         threads.allowCoreThreadTimeOut(true);
-        return (call, next) -> {
+        return (Server) (call, next) -> {
             if (!(call.request() instanceof RaftClientRequestProto request)
                     || !request.getMessage().getContent().startsWith(prefix)) {
                 return next.handle(call);

@@ -100,14 +100,16 @@ final class PeerTransport implements RaftServerRpc {
     @Override
     public void start() throws IOException {
         PeerService service = new PeerService(server, storing, syncs, reads, setup.roster());
-        PeerCall.Handler handler =
+        PeerCall.Handler last =
                 call -> call.request() instanceof StartLeaderElectionRequestProto && refusesLeadership.getAsBoolean()
                         ? CompletableFuture.failedFuture(cannotLead())
                         : service.handle(call);
-        for (PeerCall.Interceptor interceptor : setup.interceptors().reversed()) {
-            PeerCall.Handler next = handler;
-            handler = call -> interceptor.intercept(call, next);
-        }
+        PeerCall.Handler ofAll = chain(setup.interceptors(), last);
+        PeerCall.Handler ofRaft = chain(
+                setup.interceptors().stream()
+                        .filter(each -> !(each instanceof PeerRequests.Server))
+                        .toList(),
+                last);
         port = new PeerPort(
                 server.getId().toString(),
                 gate,
@@ -115,8 +117,17 @@ final class PeerTransport implements RaftServerRpc {
                 setup.address(),
                 control,
                 storing,
-                handler,
+                call -> (call.request() instanceof RaftClientRequestProto ? ofAll : ofRaft).handle(call),
                 new LeaderLossThread(server, this)::disconnected);
+    }
+
+    private static PeerCall.Handler chain(List<PeerCall.Interceptor> interceptors, PeerCall.Handler last) {
+        PeerCall.Handler handler = last;
+        for (PeerCall.Interceptor interceptor : interceptors.reversed()) {
+            PeerCall.Handler next = handler;
+            handler = call -> interceptor.intercept(call, next);
+        }
+        return handler;
     }
 
     /** Sends a request. The future completes in the loop of the lane. */
