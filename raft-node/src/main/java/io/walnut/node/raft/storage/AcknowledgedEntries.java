@@ -78,6 +78,14 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
         terms = history;
     }
 
+    /** See {@link LostEntryDetector#acknowledged}. */
+    public void acknowledgedBy(String follower, TermIndex last) {
+        LostEntryDetector current = detector;
+        if (current != null) {
+            current.acknowledged(follower, last);
+        }
+    }
+
     boolean forbidsReplacing(long index) {
         LostEntryDetector current = detector;
         return current != null && current.forbidsReplacing(index);

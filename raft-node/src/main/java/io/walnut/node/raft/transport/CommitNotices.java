@@ -7,15 +7,20 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Notifies a follower of commits, so that its readers see new records. Every request with entries carries the commit index anyway. While such requests
- * follow commits promptly, a heartbeat is therefore sent only if the next request is late. Owned by the sending loop.
+ * follow commits promptly, a notice is therefore sent only if the next request is late.
+ *
+ * <p>A notice is a request without entries, which costs a fraction of a heartbeat. Its answer says nothing, so one heartbeat follows the
+ * notices of each short interval, and reports the follower's progress. Owned by the sending loop.
  */
 final class CommitNotices {
     private static final long PROMPT_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
     private static final Duration MAX_DELAY = Duration.ofMillis(5);
 
     private static final Duration MAX_DELAY_OF_READERS = Duration.ofMillis(1);
+    private static final Duration HEARTBEAT_DELAY = Duration.ofMillis(50);
 
     private final Loop loop;
+    private final BooleanSupplier notice;
     private final Runnable heartbeat;
     private final BooleanSupplier hasReaders;
     private long committed = -1;
@@ -23,8 +28,11 @@ final class CommitNotices {
     private long committedNanos = System.nanoTime();
     private boolean busy;
     private boolean waiting;
+    private boolean heartbeatOwed;
 
-    CommitNotices(Loop loop, Runnable heartbeat, BooleanSupplier hasReaders) {
+    /** @param notice sends a notice, or returns false if a heartbeat must take its place */
+    CommitNotices(Loop loop, BooleanSupplier notice, Runnable heartbeat, BooleanSupplier hasReaders) {
+        this.notice = notice;
         this.hasReaders = hasReaders;
         this.loop = loop;
         this.heartbeat = heartbeat;
@@ -47,7 +55,7 @@ final class CommitNotices {
         }
         if (!busy) {
             notified = committed;
-            heartbeat.run();
+            notifyNow();
         } else if (!waiting) {
             waiting = true;
             long owed = committed;
@@ -55,6 +63,18 @@ final class CommitNotices {
                 waiting = false;
                 busy = notified >= owed;
                 committed(committed);
+            });
+        }
+    }
+
+    private void notifyNow() {
+        if (!notice.getAsBoolean()) {
+            heartbeat.run();
+        } else if (!heartbeatOwed) {
+            heartbeatOwed = true;
+            loop.after(HEARTBEAT_DELAY, () -> {
+                heartbeatOwed = false;
+                heartbeat.run();
             });
         }
     }

@@ -63,7 +63,8 @@ final class EntryStream {
         this.follower = appender.getFollower();
         this.loop = loop;
         this.disk = disk;
-        this.notices = new CommitNotices(loop, appender::triggerHeartbeat, appender.heartbeats::hasReaders);
+        this.notices =
+                new CommitNotices(loop, this::sendNotice, appender::triggerHeartbeat, appender.heartbeats::hasReaders);
     }
 
     /** The last entry that the follower has acknowledged to this leader, or null if there is none. Thread-safe. */
@@ -196,6 +197,22 @@ final class EntryStream {
         var _ = appender.transport
                 .call(follower.getId(), Lane.DATA, request, batch, AppendEntriesReplyProto.class)
                 .whenComplete((reply, failure) -> step(() -> ended(sent, reply, failure)));
+    }
+
+    /** Sends a request without entries, unless it could wait behind others or be refused. Returns whether it has. */
+    private boolean sendNotice() {
+        TermIndex last = matched;
+        if (last == null || !last.equals(previous) || probing || !maySend() || !appender.isRunning()) {
+            return false;
+        }
+        try {
+            var _ = appender.transport.call(
+                    follower.getId(), Lane.DATA, appender.request(last, 0, false, 0), AppendEntriesReplyProto.class);
+        } catch (IllegalStateException e) {
+            return false; // the term has ended
+        }
+        appender.log.acknowledgedEntries().acknowledgedBy(follower.getId().toString(), last);
+        return true;
     }
 
     private void ended(Sent sent, @Nullable AppendEntriesReplyProto reply, @Nullable Throwable failure) {

@@ -23,12 +23,14 @@ import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.FollowerFastPath;
 import org.apache.ratis.server.impl.MemberSeam;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.util.JavaUtils;
 import org.apache.ratis.util.ProtoUtils;
+import org.jspecify.annotations.Nullable;
 
 /** Passes the requests of other members to Ratis. Thread-safe. */
 final class PeerService implements PeerCall.Handler {
@@ -37,6 +39,7 @@ final class PeerService implements PeerCall.Handler {
     private final FollowerSyncs syncs;
     private final ReadConfirmations reads;
     private final Roster roster;
+    private volatile @Nullable RaftGroupId lastGroup;
 
     PeerService(RaftServer server, Loop storing, FollowerSyncs syncs, ReadConfirmations reads, Roster roster) {
         this.roster = roster;
@@ -54,7 +57,8 @@ final class PeerService implements PeerCall.Handler {
         }
         try {
             return switch (call.request()) {
-                case AppendEntriesRequestProto request -> append(request, call.entries());
+                case AppendEntriesRequestProto request ->
+                    isCommitNotice(call, request) ? commit(request) : append(request, call.entries());
                 case RequestVoteRequestProto vote -> {
                     RequestVoteReplyProto granted = roster.equals(Roster.NONE)
                             ? null
@@ -84,7 +88,31 @@ final class PeerService implements PeerCall.Handler {
     }
 
     private RaftServer.Division division(RaftRpcRequestProto header) throws IOException {
-        return server.getDivision(ProtoUtils.toRaftGroupId(header.getRaftGroupId()));
+        RaftGroupId group = lastGroup;
+        if (group == null
+                || !group.toByteString().equals(header.getRaftGroupId().getId())) {
+            group = ProtoUtils.toRaftGroupId(header.getRaftGroupId());
+            lastGroup = group;
+        }
+        return server.getDivision(group);
+    }
+
+    /** Heartbeats and probes have commit infos. */
+    private static boolean isCommitNotice(PeerCall call, AppendEntriesRequestProto request) {
+        return call.lane() == Lane.DATA && call.entries().isEmpty() && request.getCommitInfosCount() == 0;
+    }
+
+    /** Handles one of the {@link CommitNotices}. The leader ignores the answer. */
+    private CompletableFuture<AppendEntriesReplyProto> commit(AppendEntriesRequestProto notice) throws IOException {
+        FollowerFastPath fastPath = FollowerFastPath.begin(
+                division(notice.getServerRequest()),
+                notice,
+                notice.getPreviousLog().getIndex());
+        if (fastPath == null) {
+            return append(notice, List.of());
+        }
+        fastPath.end(true);
+        return CompletableFuture.completedFuture(AppendEntriesReplyProto.getDefaultInstance());
     }
 
     private CompletableFuture<AppendEntriesReplyProto> append(AppendEntriesRequestProto request, List<Entry> entries)

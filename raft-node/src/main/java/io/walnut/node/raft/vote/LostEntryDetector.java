@@ -211,7 +211,7 @@ public final class LostEntryDetector {
     }
 
     /** Records that a follower has acknowledged this leader's entries up to {@code last}. */
-    void acknowledged(String peer, TermIndex last) {
+    public void acknowledged(String peer, TermIndex last) {
         acknowledged.put(peer, last);
     }
 
