@@ -310,9 +310,16 @@ final class AppendPipeline implements AppendCall.Listener {
         }
     }
 
-    /** Enforces the deadlines of the batches and the time limit of a silent stream. To be called every few milliseconds. */
-    void tick() {
-        locked(this::checkTimeouts);
+    /** Enforces the deadlines of the batches and the time limit of a silent stream. Returns whether a batch is unsent, or older than this. */
+    boolean tick(long lateNanos) {
+        lock.lock();
+        try {
+            checkTimeouts();
+            return pending.isDelayed(lateNanos);
+        } finally {
+            lock.unlock();
+            completions.run();
+        }
     }
 
     /** Fails everything in flight, as the end of a stream for good does. */

@@ -1,6 +1,5 @@
 package io.walnut.client;
 
-import java.util.Arrays;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -160,8 +159,10 @@ public final class Appender implements AutoCloseable {
             throw ClientErrors.invalid("a batch must have at least one record");
         }
         versions.checkDueTimes(records);
-        OpenBatch batch = new OpenBatch(64);
-        Arrays.stream(records).forEach(batch.encoder::add);
+        OpenBatch batch = new OpenBatch(0);
+        for (Record record : records) {
+            batch.encoder.add(record);
+        }
         batch.encoder.checkSize();
         lock.lock();
         try {

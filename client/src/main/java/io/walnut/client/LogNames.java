@@ -1,13 +1,9 @@
 package io.walnut.client;
 
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-
 /** Checks the names of logs. Nodes check them too, but a check in the client saves the round trip. */
 final class LogNames {
     private static final int MAX_LENGTH = 255;
     private static final int MAX_SHOWN = 40;
-    private static final Pattern FORBIDDEN = Pattern.compile("[^A-Za-z0-9._/-]");
 
     private LogNames() {}
 
@@ -33,10 +29,12 @@ final class LogNames {
             throw ClientErrors.invalid("the " + of + " name has " + name.length() + " characters; the limit is "
                     + MAX_LENGTH + "; it begins with '" + name.substring(0, MAX_SHOWN) + "'");
         }
-        Matcher forbidden = FORBIDDEN.matcher(name);
-        if (forbidden.find()) {
-            throw ClientErrors.invalid("'" + name + "' is not a valid " + of + " name: '" + forbidden.group()
-                    + "' is not allowed; use a-z, A-Z, 0-9, '.', '_', '-', and '/' between parts");
+        for (int i = 0; i < name.length(); i++) {
+            if (!isAllowed(name.charAt(i))) {
+                throw ClientErrors.invalid(
+                        "'" + name + "' is not a valid " + of + " name: '" + Character.toString(name.codePointAt(i))
+                                + "' is not allowed; use a-z, A-Z, 0-9, '.', '_', '-', and '/' between parts");
+            }
         }
         for (String part : name.split("/", -1)) {
             if (part.isEmpty() || part.equals(".") || part.equals("..")) {
@@ -45,6 +43,16 @@ final class LogNames {
             }
         }
         return name;
+    }
+
+    private static boolean isAllowed(char c) {
+        return (c >= 'a' && c <= 'z')
+                || (c >= 'A' && c <= 'Z')
+                || (c >= '0' && c <= '9')
+                || c == '.'
+                || c == '_'
+                || c == '-'
+                || c == '/';
     }
 
     /** Returns the name before the last slash, or an empty one. For a partition, that is its topic. */

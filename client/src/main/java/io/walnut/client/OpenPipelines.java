@@ -6,8 +6,11 @@ import io.walnut.protocol.v1.EncodedBatch;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -20,6 +23,8 @@ import org.slf4j.LoggerFactory;
 final class OpenPipelines {
     private static final Logger LOG = LoggerFactory.getLogger(Walnut.class);
     private static final long MAX_IDLE_NANOS = TimeUnit.SECONDS.toNanos(60);
+    private static final long QUICK_TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+    private static final int TICKS_PER_ATTEMPT = 10;
 
     /** Beyond this number, pipelines of single appends are closed as soon as they are idle. */
     static final int MAX_KEPT = 512;
@@ -39,6 +44,7 @@ final class OpenPipelines {
             .toList());
 
     private final Set<AppendPipeline> ofAppenders = ConcurrentHashMap.newKeySet();
+    private final AtomicBoolean quickTickDue = new AtomicBoolean();
 
     /**
      * The producer of the next pipeline of single appends. With a new id each time, a client that goes round many logs would fill
@@ -64,11 +70,15 @@ final class OpenPipelines {
         int routedBy = route == null ? 0 : route.getRoutedBy();
         batch.route = route;
         batch.earlier = switches.before(log, routedBy);
+        boolean heldBack = !batch.earlier.isDone();
         batch.resolver = AppendAttempts.resolver(cluster, log, batch.left);
         batch.trace(cluster.tracer(), log, false);
         try {
             submit(log, batch);
             switches.submitted(log, routedBy, batch);
+            if (heldBack || shared.size() > MAX_KEPT) {
+                tickSoon();
+            }
             return batch;
         } catch (RuntimeException | Error e) {
             batch.future.completeExceptionally(e); // ends its span
@@ -111,10 +121,32 @@ final class OpenPipelines {
         return new AppendPipeline(log, cluster, timer, options, afterFailure, abandoned, pending);
     }
 
-    /** Enforces deadlines, and closes idle pipelines. To be called every few milliseconds. */
-    void tick() {
+    /** Ticks are rare while answers come promptly, because each wakes a thread. They become quick long before any time limit ends. */
+    void startTicks() {
+        long nanos = Math.max(QUICK_TICK_NANOS, cluster.attemptTimeout().toNanos() / TICKS_PER_ATTEMPT);
+        ScheduledFuture<?> unused = timer.scheduleWithFixedDelay(this::tick, nanos, nanos, TimeUnit.NANOSECONDS);
+    }
+
+    private void tickSoon() {
+        if (quickTickDue.compareAndSet(false, true)) {
+            try {
+                ScheduledFuture<?> unused = timer.schedule(
+                        () -> {
+                            quickTickDue.set(false);
+                            tick();
+                        },
+                        QUICK_TICK_NANOS,
+                        TimeUnit.NANOSECONDS);
+            } catch (RejectedExecutionException e) {
+                // The client is being closed, and its pipelines with it.
+            }
+        }
+    }
+
+    /** Enforces deadlines, and closes idle pipelines. */
+    private void tick() {
         try {
-            ofAppenders.forEach(OpenPipelines::tick);
+            ofAppenders.forEach(this::tick);
             shared.forEach((log, pipeline) -> {
                 if (pipeline.closeIfIdle(shared.size() > MAX_KEPT ? 1 : MAX_IDLE_NANOS, this::retire)) {
                     shared.remove(log, pipeline);
@@ -122,6 +154,9 @@ final class OpenPipelines {
                     tick(pipeline);
                 }
             });
+            if (shared.size() > MAX_KEPT) {
+                tickSoon();
+            }
         } catch (RuntimeException | Error e) { // the executor would never call this method again
             LOG.error("cannot check the deadlines of appends; trying again", e);
         }
@@ -142,9 +177,11 @@ final class OpenPipelines {
     }
 
     /** A defect in one pipeline fails only its own appends: it must not end the timer task that enforces all deadlines. */
-    private static void tick(AppendPipeline pipeline) {
+    private void tick(AppendPipeline pipeline) {
         try {
-            pipeline.tick();
+            if (pipeline.tick(QUICK_TICK_NANOS)) {
+                tickSoon();
+            }
         } catch (RuntimeException | Error e) {
             pipeline.fail(ClientErrors.internal("the client failed to send: " + e, e));
         }

@@ -181,6 +181,13 @@ final class PendingBatches {
         return !unsent.isEmpty() && unsent.element().ambiguous;
     }
 
+    /** Returns whether a batch is unsent, or the first one was given to the client more than this time ago. */
+    boolean isDelayed(long nanos) {
+        PendingBatch first = inFlight.peek();
+        return !unsent.isEmpty()
+                || (first != null && first.deadline.of().toNanos() - first.deadline.remainingNanos() > nanos);
+    }
+
     /** Returns whether there is an unsent batch that need not wait for other logs. */
     boolean hasSendable() {
         return !unsent.isEmpty() && unsent.element().earlier.isDone();

@@ -8,7 +8,7 @@ import java.util.function.BooleanSupplier;
 /**
  * A queue of threads that wait for capacity, served in the order of their arrival. A change wakes only the first thread, which wakes
  * the next one if there is capacity left. So an answer from the cluster costs one or two wake-ups, however many threads wait. If
- * every answer woke all of them, thousands of threads would keep the processor busy, and some would miss their deadwaiting.
+ * every answer woke all of them, thousands of threads would keep the processor busy, and some would miss their deadline.
  *
  * <p>Every method must be called with the lock held that was passed to the constructor.
  */
@@ -32,6 +32,9 @@ final class WaitQueue {
      *     there is none left. False if the deadline has passed
      */
     boolean await(BooleanSupplier ready, Deadline end) throws InterruptedException {
+        if (waiting.isEmpty() && ready.getAsBoolean()) {
+            return true;
+        }
         Condition turn = lock.newCondition();
         waiting.add(turn);
         boolean served = false;

@@ -18,8 +18,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Flow;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -61,7 +59,6 @@ import org.jspecify.annotations.Nullable;
 public final class Walnut extends AppendedLogs implements AutoCloseable {
     private static final Duration DEFAULT_DEADLINE = Duration.ofSeconds(30);
     private static final Duration LONGEST_DEADLINE = Duration.ofDays(36_500);
-    private static final long TICK_MS = 20;
 
     final ClusterAccess cluster;
     final AsyncCalls async;
@@ -86,8 +83,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         this.pipelines = new OpenPipelines(cluster, versions, timer);
         this.atomicAppends = new AtomicAppends(cluster, admin);
         this.onClose = onClose;
-        ScheduledFuture<?> unused =
-                timer.scheduleWithFixedDelay(pipelines::tick, TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
+        pipelines.startTicks();
         timer.execute(new MemberDiscovery(cluster.transport(), cluster.router())::start);
     }
 

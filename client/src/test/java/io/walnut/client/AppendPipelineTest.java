@@ -43,7 +43,7 @@ class AppendPipelineTest {
         try (Walnut client = cluster.client().build()) {
             client.createLog("log");
         }
-        ScheduledFuture<?> unused = timer.scheduleWithFixedDelay(pipeline::tick, 5, 5, TimeUnit.MILLISECONDS);
+        ScheduledFuture<?> unused = timer.scheduleWithFixedDelay(() -> pipeline.tick(0), 5, 5, TimeUnit.MILLISECONDS);
     }
 
     @AfterEach
