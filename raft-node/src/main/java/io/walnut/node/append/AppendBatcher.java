@@ -12,10 +12,8 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Iterator;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -64,7 +62,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
     // Guarded by the lock. Invariant: if `waiting` is not empty, its head does not fit into the budget.
     private final ArrayDeque<PendingAppend<R>> waiting = new ArrayDeque<>();
     private final ArrayDeque<PendingAppend<R>> gathered = new ArrayDeque<>();
-    private final Set<Entry<R>> inFlight = new LinkedHashSet<>();
+    private final ArrayDeque<Entry<R>> inFlight = new ArrayDeque<>();
 
     private final EntryWindow window = new EntryWindow();
     private long waitingBytes;
@@ -239,8 +237,11 @@ public final class AppendBatcher<R> implements AutoCloseable {
                 entry.batches().getFirst().arrivedNanos, entry.batches().size(), entry.bytes(), traced(entry));
         CompletableFuture<List<R>> applied;
         try {
-            applied = log.append(
-                    entry.batches().stream().map(pending -> pending.batch).toList(), trace);
+            List<AppendItem> batches = new ArrayList<>(entry.batches().size());
+            for (PendingAppend<R> pending : entry.batches()) {
+                batches.add(pending.batch);
+            }
+            applied = log.append(batches, trace);
         } catch (RuntimeException | Error e) { // after one that is not caught, nothing would be sent any more
             applied = CompletableFuture.failedFuture(e);
         }
@@ -264,12 +265,13 @@ public final class AppendBatcher<R> implements AutoCloseable {
                 : List.of();
     }
 
+    @SuppressWarnings("ReferenceEquality") // equals would compare the batches
     private void end(Entry<R> entry, @Nullable List<R> results, @Nullable Throwable failure) {
         List<PendingAppend<R>> admitted = new ArrayList<>();
         boolean more;
         lock.lock();
         try {
-            inFlight.remove(entry);
+            inFlight.removeIf(each -> each == entry);
             if (failure == null) {
                 window.applied(nanoClock.getAsLong() - entry.passedNanos(), entry.alone());
             }

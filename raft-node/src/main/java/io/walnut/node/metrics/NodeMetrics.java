@@ -3,7 +3,9 @@ package io.walnut.node.metrics;
 import com.codahale.metrics.Counter;
 import com.codahale.metrics.Gauge;
 import com.codahale.metrics.Histogram;
+import com.codahale.metrics.LockFreeExponentiallyDecayingReservoir;
 import com.codahale.metrics.MetricRegistry;
+import com.codahale.metrics.Reservoir;
 import com.codahale.metrics.Timer;
 import io.walnut.wal.WalObserver;
 import io.walnut.wal.metrics.WalMetrics;
@@ -43,8 +45,8 @@ public final class NodeMetrics {
     public final Counter appendedRecords = counter(Metric.WALNUT_APPEND_RECORDS_TOTAL);
     public final Counter appendErrors = counter(Metric.WALNUT_APPEND_ERRORS_TOTAL);
     public final Counter appendsRefused = counter(Metric.WALNUT_APPEND_REFUSED_TOTAL);
-    public final Histogram entryBatches = registry.histogram(Metric.WALNUT_APPEND_ENTRY_BATCHES.baseName());
-    public final Histogram entryBytes = registry.histogram(Metric.WALNUT_APPEND_ENTRY_BYTES.baseName());
+    public final Histogram entryBatches = summary(Metric.WALNUT_APPEND_ENTRY_BATCHES);
+    public final Histogram entryBytes = summary(Metric.WALNUT_APPEND_ENTRY_BYTES);
     public final Counter readBytes = counter(Metric.WALNUT_READ_BYTES_TOTAL);
     public final Counter readRecords = counter(Metric.WALNUT_READ_RECORDS_TOTAL);
     public final Counter quotaDelayed = counter(Metric.WALNUT_QUOTA_DELAYED_TOTAL);
@@ -151,12 +153,21 @@ public final class NodeMetrics {
     }
 
     private Timer timer(Metric summary, DurationHistogram histogram) {
-        return registry.timer(summary.baseName(), () -> new Timer() {
+        return registry.timer(summary.baseName(), () -> new Timer(reservoir()) {
             @Override
             public void update(long duration, TimeUnit unit) {
                 super.update(duration, unit);
                 histogram.record(unit.toNanos(duration));
             }
         });
+    }
+
+    private Histogram summary(Metric metric) {
+        return registry.histogram(metric.baseName(), () -> new Histogram(reservoir()));
+    }
+
+    /** Samples as the default reservoir does, but takes no lock and allocates nothing for a value that it drops. */
+    private static Reservoir reservoir() {
+        return LockFreeExponentiallyDecayingReservoir.builder().build();
     }
 }

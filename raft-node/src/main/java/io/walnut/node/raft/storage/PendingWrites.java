@@ -1,5 +1,6 @@
 package io.walnut.node.raft.storage;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -33,13 +34,13 @@ final class PendingWrites {
      * them. Futures added after this call are not affected, even if they have the same indexes: they are for other entries.
      */
     Runnable takeUpTo(long index) {
-        List<Map.Entry<Long, CompletableFuture<Long>>> taken = taken(writes.headMap(index, true));
+        List<Map.Entry<Long, CompletableFuture<Long>>> taken = take(Long.MIN_VALUE, index);
         return () -> complete(taken);
     }
 
     /** Completes the futures of entries from {@code index} on, which were truncated. That is not a failure. */
     void completeFrom(long index) {
-        complete(taken(writes.tailMap(index, true)));
+        complete(take(index, Long.MAX_VALUE));
     }
 
     /** Fails all futures, and those added later with the cause of the first failure. */
@@ -47,15 +48,17 @@ final class PendingWrites {
         synchronized (this) {
             failure = failure != null ? failure : cause;
         }
-        taken(writes).forEach(write -> write.getValue().completeExceptionally(cause));
+        take(Long.MIN_VALUE, Long.MAX_VALUE).forEach(write -> write.getValue().completeExceptionally(cause));
     }
 
-    private synchronized List<Map.Entry<Long, CompletableFuture<Long>>> taken(
-            NavigableMap<Long, CompletableFuture<Long>> range) {
-        // Copies, because a TreeMap reuses the entry of a removed key for the next key.
-        List<Map.Entry<Long, CompletableFuture<Long>>> taken =
-                range.entrySet().stream().map(Map.Entry::copyOf).toList();
-        range.clear();
+    private synchronized List<Map.Entry<Long, CompletableFuture<Long>>> take(long first, long last) {
+        List<Map.Entry<Long, CompletableFuture<Long>>> taken = new ArrayList<>();
+        for (var write = writes.ceilingEntry(first);
+                write != null && write.getKey() <= last;
+                write = writes.higherEntry(write.getKey())) {
+            taken.add(write);
+            var _ = writes.remove(write.getKey());
+        }
         return taken;
     }
 

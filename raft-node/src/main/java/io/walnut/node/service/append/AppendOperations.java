@@ -463,7 +463,11 @@ public final class AppendOperations {
         }
         quotas.admit(call, uses);
         for (Quotas.Use use : uses) { // a log may have got another name during the wait
-            LogInfo _ = lookup.atLeader(call, use.log().name(), use.log().id());
+            if (!replica.find(use.log().id())
+                    .map(LogInfo::name)
+                    .equals(Optional.of(use.log().name()))) {
+                LogInfo _ = lookup.atLeader(call, use.log().name(), use.log().id());
+            }
         }
         return uses;
     }

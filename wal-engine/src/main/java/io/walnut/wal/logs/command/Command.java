@@ -95,9 +95,9 @@ public sealed interface Command {
             this(timestampMs, items, false);
         }
 
-        /** Returns the bytes of {@link #encode} in parts. Each batch of more than 8 KiB is a part of its own, and is not copied. */
+        /** Returns the bytes of {@link #encode} in parts. Each batch of more than 256 bytes is a part of its own, and is not copied. */
         public List<ByteBuffer> encodeInParts() {
-            return CommandCodec.append(this, 8 << 10);
+            return CommandCodec.append(this, 256);
         }
     }
 
@@ -227,8 +227,20 @@ public sealed interface Command {
             return false;
         }
 
+        static int stateVersion(List<AppendItem> items) {
+            if (needVersions(items)) {
+                return StateVersion.KEY_VERSIONS;
+            }
+            return needTopics(items) ? StateVersion.STORED_TOPICS : needFlags(items) ? 3 : 1;
+        }
+
         static boolean needTopics(List<AppendItem> items) {
-            return items.stream().anyMatch(item -> item.keys.topic() != null);
+            for (AppendItem item : items) {
+                if (item.keys.topic() != null) {
+                    return true;
+                }
+            }
+            return false;
         }
 
         boolean hasConditions() {
@@ -769,6 +781,7 @@ public sealed interface Command {
     /** Returns the version that the state must have for this command. */
     default int stateVersion() {
         return switch (this) {
+            case Append append -> AppendItem.stateVersion(append.items());
             case UseQueues use ->
                 use.requests().stream()
                         .mapToInt(QueueRequest::stateVersion)
@@ -788,25 +801,25 @@ public sealed interface Command {
             case TrimSeries _, Supersede _ -> StateVersion.SUPERSEDED_VALUES;
             case Retain retain when retain.hasExactOffsets() -> StateVersion.SUPERSEDED_VALUES;
             case Compact compact when compact.forgottenEnd() > 0 -> StateVersion.KEY_VERSIONS;
-            case Append append when AppendItem.needVersions(append.items()) -> StateVersion.KEY_VERSIONS;
+
             case Redeliver _ -> StateVersion.REDELIVERIES;
             case Transaction transaction
             when transaction.settlements().stream().anyMatch(Settlement::endsRedelivery) -> StateVersion.REDELIVERIES;
             case Lease lease when lease.wholeTopic() -> StateVersion.TOPIC_LEASES;
             case Transaction transaction when AppendItem.needVersions(transaction.items()) -> StateVersion.KEY_VERSIONS;
-            case Append append when AppendItem.needTopics(append.items()) -> StateVersion.STORED_TOPICS;
+
             case Transaction transaction when AppendItem.needTopics(transaction.items()) -> StateVersion.STORED_TOPICS;
             case Transaction transaction when !transaction.settlements().isEmpty() -> StateVersion.QUEUES;
             case Configure configure
             when configure.changes().keySet().stream().anyMatch(setting -> setting.stateVersion() == 3) -> 3;
-            case Append append when AppendItem.needFlags(append.items()) -> 3;
+
             case Transaction transaction when AppendItem.needFlags(transaction.items()) -> 3;
             case Compact compact when !compact.compaction().holds().isEmpty() -> StateVersion.DELETE_HOLDS;
             case Compact compact when compact.lagMs() != Compact.ANY_LAG -> StateVersion.LAG_CHECKS;
             case EndTransaction end when end.endsEpoch() -> StateVersion.EPOCH_PER_TRANSACTION;
             case PinTransaction _ -> StateVersion.PINNED_TRANSACTIONS;
             case ChangeAccess _ -> StateVersion.ACCESS_TABLE;
-            case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
+            case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Upgrade _ -> 1;
             case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
             case Rewind _, Retain _, ForgetProducers _ -> 3;
             case ChangePages _ -> StateVersion.ARCHIVE_PAGES;

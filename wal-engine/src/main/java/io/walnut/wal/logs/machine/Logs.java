@@ -17,10 +17,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import org.jspecify.annotations.Nullable;
 
 /** Reads the names, offsets, settings and cursors of the logs of a state. Thread-safe. */
 public final class Logs implements LogSeries.Logs {
+    private static final int CACHED_ATTRIBUTES = 256;
+
     private final LogStateMachine state;
+
+    /** By log id, modulo the length. The Kafka port needs a topic's attributes for each batch. */
+    private final AtomicReferenceArray<@Nullable Decoded> decoded = new AtomicReferenceArray<>(CACHED_ATTRIBUTES);
+
+    private record Decoded(String text, LogAttributes attributes) {}
 
     Logs(LogStateMachine state) {
         this.state = state;
@@ -34,16 +43,16 @@ public final class Logs implements LogSeries.Logs {
     /** Returns the log of that name, if it exists. */
     @Override
     public Optional<LogInfo> describe(String name) {
-        return Optional.ofNullable(state.byName.get(name))
-                .map(LogState::info)
-                .map(info -> state.rewinds().visible(info));
+        return describe(state.byName.get(name));
     }
 
     /** Returns the log with that id, if it exists. */
     public Optional<LogInfo> describe(long logId) {
-        return Optional.ofNullable(state.byId.get(logId))
-                .map(LogState::info)
-                .map(info -> state.rewinds().visible(info));
+        return describe(state.byId.get(logId));
+    }
+
+    private Optional<LogInfo> describe(@Nullable LogState log) {
+        return log == null ? Optional.empty() : Optional.of(state.rewinds().visible(log.info()));
     }
 
     /** Returns the number of creations and deletions of logs so far. It rises when such a command has been applied completely. */
@@ -141,7 +150,14 @@ public final class Logs implements LogSeries.Logs {
     /** Returns what protocols have stored with a log, or with the topic whose partition 0 it is. */
     public LogAttributes attributes(long logId) {
         LogState log = state.byId.get(logId);
-        return log == null ? LogAttributes.NONE : LogAttributes.decode(log.attributes());
+        String text = log == null ? "" : log.attributes();
+        int slot = Math.floorMod(logId, CACHED_ATTRIBUTES);
+        Decoded known = decoded.get(slot);
+        if (known == null || !known.text.equals(text)) {
+            known = new Decoded(text, LogAttributes.decode(text));
+            decoded.set(slot, known);
+        }
+        return known.attributes;
     }
 
     /** Returns the ids of all logs, in ascending order. */

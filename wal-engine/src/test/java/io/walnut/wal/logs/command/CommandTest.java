@@ -202,7 +202,7 @@ public class CommandTest {
     void theLargeBatchesOfAnAppendAreSharedWithItsParts() {
         var random = new Random(1);
         List<Command.AppendItem> items = new ArrayList<>();
-        for (int length : new int[] {20_000, 10, 8_192, 8_193, 9_000}) {
+        for (int length : new int[] {20_000, 10, 256, 257, 9_000}) {
             byte[] bytes = new byte[length];
             random.nextBytes(bytes);
             items.add(new Command.AppendItem(items.size() + 1, 0, 0, 0, 1, 7, ByteBuffer.wrap(bytes)));

@@ -113,6 +113,7 @@ final class KafkaConnection {
     private final SocketInput input;
     private final ConnectionAttachment attachment = new ConnectionAttachment();
     private final InetSocketAddress remote;
+    private final String remoteName;
     private final boolean external;
 
     /** A number that is higher for later connections. */
@@ -145,6 +146,7 @@ final class KafkaConnection {
         this.external = external;
         this.id = Long.toString(KafkaPort.ACCEPTED_CONNECTIONS.incrementAndGet());
         this.remote = (InetSocketAddress) channel.remoteAddress();
+        this.remoteName = String.valueOf(remote);
         this.input = new SocketInput(socket::suspendReading, channel.eventLoop(), IDLE_TIME);
     }
 
@@ -431,7 +433,7 @@ final class KafkaConnection {
             var call = new CallContext(
                     name,
                     caller,
-                    new Source(socket, remote.toString(), header.clientId()),
+                    new Source(socket, remoteName, header.clientId()),
                     OptionalLong.empty(),
                     Environment.system());
             SecurityProtocol protocol = port.usesTls ? SecurityProtocol.SSL : SecurityProtocol.PLAINTEXT;
