@@ -30,7 +30,6 @@
     <dependency>
       <groupId>io.walnut</groupId>
       <artifactId>walnut-kafka</artifactId>
-      <scope>runtime</scope>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>

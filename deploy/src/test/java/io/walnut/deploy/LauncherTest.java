@@ -156,6 +156,40 @@ class LauncherTest {
     }
 
     @Test
+    void aNodeUsesTheCacheOfItsUserOnlyWithItsJars() throws Exception {
+        Path java = home("java25", "nothing");
+        Files.writeString(java.resolve("release"), "JAVA_VERSION=\"25.0.1\"\n");
+        Path jar = Files.writeString(
+                Files.createDirectory(directory.resolve("lib")).resolve("walnut-cli.jar"), "old");
+        Map<String, String> environment = new HashMap<>(paths(java, java));
+        environment.putAll(Map.of("HOME", directory.toString(), "XDG_CACHE_HOME", "", "WALNUT_CLIENT_CACHE", ""));
+        String server = launcher + " server";
+        String first = output(environment, server);
+        assertThat(first)
+                .contains("-Dwalnut.node-cache=" + directory + "/.cache/walnut/nodes/")
+                .doesNotContain("AOTCache");
+        Path cache = Path.of(first.replaceFirst("(?s).*-Dwalnut.node-cache=(\\S+).*", "$1"));
+        Files.createDirectories(cache.getParent());
+        Files.createFile(cache);
+
+        assertThat(output(environment, server)).contains("-XX:AOTCache=" + cache);
+        assertThat(output(environment, "WALNUT_AOT_CACHE=off " + server)).doesNotContain(".aot");
+        Files.writeString(jar, "new");
+        assertThat(output(environment, server)).doesNotContain("AOTCache", cache.toString());
+    }
+
+    @Test
+    void theTrainingGetsNoSettingsOfANode() throws Exception {
+        Path java = home("java25", "nothing");
+        Files.writeString(java.resolve("release"), "JAVA_VERSION=\"25.0.1\"\n");
+        Files.writeString(java.resolve("bin/java"), "env\n", StandardOpenOption.APPEND);
+        String command = "WALNUT_TIER_LOCATION=s3://real " + launcher;
+
+        assertThat(output(paths(java, java), command + " server")).contains("s3://real");
+        assertThat(output(paths(java, java), command + " aot-cache")).doesNotContain("s3://real");
+    }
+
+    @Test
     void anOlderJavaIsPassedOver() throws Exception {
         Path old =
                 home("java21", "Picked up JAVA_TOOL_OPTIONS: version \"25\"", "openjdk version \"21.0.9\" 2025-10-21");

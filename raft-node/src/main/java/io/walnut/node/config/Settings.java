@@ -475,6 +475,7 @@ final class Settings {
             "WALNUT_JAVA_OPTS",
             "WALNUT_CLIENT_JAVA_OPTS",
             "WALNUT_CLIENT_CACHE",
+            "WALNUT_AOT_CACHE",
             "WALNUT_NODE_JAVA_OPTS",
             "WALNUT_ENDPOINTS",
             "WALNUT_CLIENT_TLS_DIR",

@@ -2,6 +2,7 @@ package io.walnut.cli.local;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -49,16 +50,26 @@ final class AotCache {
         return cache.resolveSibling("walnut.aot.jars");
     }
 
-    /** Returns the JVM options to start with the cache of this distribution, or none if it has no cache that fits its jars. */
+    /**
+     * Returns the JVM options to start with the cache of this distribution, or else with that of this user. If the launcher has named a
+     * user's cache that is missing, they let the node create it.
+     */
     static List<String> optionsToUse() {
         String home = System.getProperty("walnut.home");
+        String own = System.getProperty("walnut.node-cache");
+        if (own != null) {
+            return Files.exists(Path.of(own))
+                    ? optionsFor(Path.of(own))
+                    : List.of("-Dwalnut.home=" + home, "-Dwalnut.node-cache=" + own);
+        }
         return home == null ? List.of() : optionsToUse(of(Path.of(home)));
     }
 
     static List<String> optionsToUse(Path cache) {
-        if (!fitsJars(cache)) {
-            return List.of();
-        }
+        return fitsJars(cache) ? optionsFor(cache) : List.of();
+    }
+
+    private static List<String> optionsFor(Path cache) {
         return List.of(
                 "-XX:AOTCache=" + cache,
                 // Without warnings about a cache that the JVM cannot use.
@@ -105,8 +116,16 @@ final class AotCache {
      */
     static void install(Path created, Path cache, byte[] checksums) throws IOException {
         Files.deleteIfExists(checksumFile(cache));
-        Files.move(created, cache, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        move(created, cache);
         Files.write(checksumFile(cache), checksums);
+    }
+
+    /** Syncs the file first, because a JVM may crash on a cache that a power cut has left incomplete. */
+    static void move(Path created, Path cache) throws IOException {
+        try (FileChannel file = FileChannel.open(created)) {
+            file.force(true);
+        }
+        Files.move(created, cache, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
     }
 
     /** Returns the JVM options to write a cache when the JVM ends. Creates a file for them in the same directory. */

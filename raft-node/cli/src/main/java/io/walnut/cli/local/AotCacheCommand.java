@@ -1,14 +1,16 @@
 package io.walnut.cli.local;
 
 import io.walnut.client.Appender;
-import io.walnut.client.LogReader;
+import io.walnut.client.ClusterMembers;
 import io.walnut.client.Walnut;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -28,11 +30,7 @@ import picocli.CommandLine.Spec;
                         + " JDK or of Walnut.")
 public final class AotCacheCommand implements Callable<Integer> {
     private static final int RECORDS = 20_000;
-    /** Enough for the compiler to learn the way of a single append. */
-    private static final int SINGLE_RECORDS = 2_500;
-
-    private static final String LOG = "warm-up";
-    private static final Duration READ_TIMEOUT = Duration.ofSeconds(60);
+    private static final List<String> QUICK_COMPILER = List.of("-XX:TieredStopAtLevel=1");
 
     /** The time limit for the JVM to end, because it writes the cache then. */
     private static final Duration WRITING_TIMEOUT = Duration.ofMinutes(5);
@@ -44,6 +42,14 @@ public final class AotCacheCommand implements Callable<Integer> {
             description = "Client port of the first of three temporary nodes, as for 'up' (default: free ports).")
     int port;
 
+    @Option(names = "--tls", description = "Train with TLS, for nodes that use it.")
+    boolean tls;
+
+    /** For {@code CacheCreation}, which cannot write to the installation. */
+    @Option(names = "--user-cache", hidden = true, paramLabel = "FILE", description = "Create this file instead.")
+    @Nullable
+    Path userCache;
+
     @Spec
     CommandSpec spec;
 
@@ -54,12 +60,20 @@ public final class AotCacheCommand implements Callable<Integer> {
         if (home == null) {
             throw new IOException("there is no installation to create a cache for; run bin/walnut of a distribution");
         }
-        Path cache = AotCache.of(Path.of(home));
+        Path cache = userCache != null ? userCache.toAbsolutePath() : AotCache.of(Path.of(home));
+        // The launcher derives that name from the jars and the JDK, which may have been replaced since the node
+        // started.
+        if (userCache != null
+                && !cache.equals(Path.of(System.getProperty("walnut.node-cache", ""))
+                        .toAbsolutePath()
+                        .normalize())) {
+            throw new IOException(cache + " is not the cache of this installation; restart the node");
+        }
         // Always the same directory, so that the next run can clean up if this process is killed.
         Path directory = cache.resolveSibling("walnut.aot.work");
         try (UpLock _ = UpLock.take(directory, "aot-cache")) {
             deleteLeftovers(directory);
-            create(directory, cache);
+            create(directory, cache, AotCache.of(Path.of(home)));
         }
         spec.commandLine().getOut().printf("%s: %,d bytes%n", cache, Files.size(cache));
         return 0;
@@ -75,16 +89,16 @@ public final class AotCacheCommand implements Callable<Integer> {
         }
     }
 
-    private void create(Path directory, Path cache) throws IOException, InterruptedException {
-        byte[] checksums = AotCache.checksumJars(cache);
+    private void create(Path directory, Path cache, Path installed) throws IOException, InterruptedException {
+        byte[] checksums = AotCache.checksumJars(installed);
         // So small that the training finds, and creates, sealed segments and snapshots.
         LocalCluster.Settings settings = LocalCluster.Settings.ofNodes(3)
                 .firstPort(port)
                 .kafka()
                 .with("wal.segment-size", "16MiB")
                 .with("snapshot.every-bytes", "12MiB");
-        try (ThrowawayCluster throwaway =
-                new ThrowawayCluster(LocalCluster.create(directory, settings, List.of()), false)) {
+        try (ThrowawayCluster throwaway = new ThrowawayCluster(
+                LocalCluster.create(directory, tls ? settings.tls(directory) : settings, List.of()), false)) {
             LocalCluster cluster = throwaway.cluster();
             Path created =
                     Files.createDirectories(cluster.node("n1").dataDirectory()).resolve("walnut.aot");
@@ -94,7 +108,15 @@ public final class AotCacheCommand implements Callable<Integer> {
                 throw new IOException("the JVM has not written a cache; the end of its output is in "
                         + cluster.node("n1").outputFile());
             }
-            AotCache.install(created, cache, checksums);
+            if (!Arrays.equals(checksums, AotCache.checksumJars(installed))) {
+                throw new IOException(
+                        "the jars of this installation have changed during the training; run this command again");
+            }
+            if (userCache == null) {
+                AotCache.install(created, cache, checksums);
+            } else {
+                AotCache.move(created, cache);
+            }
             throwaway.done();
         }
     }
@@ -105,43 +127,27 @@ public final class AotCacheCommand implements Callable<Integer> {
      */
     private static void train(LocalCluster cluster, Path cache) throws IOException, InterruptedException {
         for (String node : List.of("n2", "n3", "n1")) {
-            cluster.start(node, List.of("-XX:TieredStopAtLevel=1"));
+            cluster.start(node, QUICK_COMPILER);
         }
         cluster.awaitReady(LocalCluster.START_TIMEOUT);
-        try (Walnut walnut = Walnut.connect(cluster.endpoints())) {
-            append(walnut, "kept", 0);
+        var load = new TrainingLoad(cluster);
+        try (Walnut walnut = cluster.client().build()) {
+            walnut.createLogIfAbsent("kept");
+            try (Appender appender = walnut.appender("kept")) {
+                TrainingLoad.appendBulk(appender, RECORDS);
+            }
             cluster.kill("n1");
             cluster.start("n1", AotCache.optionsToCreate(cache)); // meanwhile, one of the others is elected
             cluster.awaitReady(LocalCluster.START_TIMEOUT);
-            work(walnut);
+            load.run("following");
             String leader = walnut.status().leaderId();
             if (!leader.isEmpty() && !leader.equals("n1")) {
                 cluster.kill(leader);
-                work(walnut);
+                cluster.start(leader, QUICK_COMPILER);
+                cluster.awaitReady(LocalCluster.START_TIMEOUT);
             }
+            var _ = new ClusterMembers(walnut).transferLeader("n1");
+            load.run("leading");
         }
-    }
-
-    private static void append(Walnut walnut, String log, int singleRecords) {
-        byte[] record = new byte[1024];
-        walnut.createLogIfAbsent(log);
-        try (Appender appender = walnut.appender(log)) {
-            for (int i = 0; i < RECORDS; i++) {
-                appender.add(record);
-                if (i >= RECORDS - singleRecords) {
-                    appender.flush();
-                }
-            }
-        }
-    }
-
-    private static void work(Walnut walnut) {
-        append(walnut, LOG, SINGLE_RECORDS);
-        try (LogReader reader = walnut.read(LOG, 0)) {
-            while (reader.poll(READ_TIMEOUT) != null) {
-                // Reading is all that is needed.
-            }
-        }
-        walnut.delete(LOG);
     }
 }
