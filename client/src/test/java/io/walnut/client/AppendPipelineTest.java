@@ -75,6 +75,20 @@ class AppendPipelineTest {
     }
 
     @Test
+    void aTickAsksForQuickOnesOnlyWhileABatchIsLate() throws Exception {
+        long second = TimeUnit.SECONDS.toNanos(1);
+        assertThat(pipeline.tick(second)).isFalse();
+        cluster.fault(request -> Fault.SILENT);
+        CompletableFuture<Appended> late = submit("late", Duration.ofSeconds(3));
+        assertThat(pipeline.tick(second)).isFalse();
+
+        advanceUntil(() -> pipeline.tick(second));
+        assertThat(late).isNotDone();
+        assertThat(failure(late).mayHaveBeenApplied()).isTrue();
+        assertThat(pipeline.tick(second)).isFalse();
+    }
+
+    @Test
     void whatStandsBehindARefusedBatchOfUnknownOutcomeIsNotAppendedTwice() throws Exception {
         clock.get(submit("zero"));
         AtomicInteger appends = new AtomicInteger();

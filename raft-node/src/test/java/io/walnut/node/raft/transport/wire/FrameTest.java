@@ -164,9 +164,9 @@ class FrameTest {
     }
 
     @Test
-    void anEntryIsSentFromWhereItIsAndHeldUntilTheSocketHasTakenIt() {
+    void aLargeEntryIsSentFromWhereItIsAndHeldUntilTheSocketHasTakenIt() {
         AtomicInteger freed = new AtomicInteger();
-        byte[] bytes = entries(new byte[100]).getEntries(0).toByteArray();
+        byte[] bytes = entries(new byte[32 << 10]).getEntries(0).toByteArray();
         List<ByteBuf> parts = new ArrayList<>();
         List<ChannelPromise> writes = new ArrayList<>();
         EmbeddedChannel slow = new EmbeddedChannel(new ChannelOutboundHandlerAdapter() {
