@@ -28,7 +28,8 @@ class CompareCommandTest {
                         "--half-load=1000",
                         "--sync-delay=0.2",
                         "--round-trip=0.2",
-                        "--stall=20", "--count-work",
+                        "--stall=20",
+                        "--count-work",
                         "--jvm-option=-XX:TieredStopAtLevel=1",
                         "--out=" + out)
                 .redirectErrorStream(true)
@@ -50,7 +51,9 @@ class CompareCommandTest {
         assertThat(RowMeasurement.readAll(out.resolve("results.jsonl")))
                 .hasSize(Contender.values().length * ComparisonRow.values().length)
                 .allMatch(result -> result.rounds().getFirst().value() > 0);
-        assertThat(out.resolve("report.md")).content().contains("walnut-native / kafka-sync", "did not settle", "| kafka | leader |");
+        assertThat(out.resolve("report.md"))
+                .content()
+                .contains("walnut-native / kafka-sync", "did not settle", "| kafka | leader |");
         assertThat(out.resolve("latency.png")).isNotEmptyFile();
         assertThat(out).isDirectoryNotContaining(Files::isDirectory);
     }

@@ -68,8 +68,11 @@ final class ComparisonOptions {
                     "How long a disk stalls in every two seconds of the rows follower-stall and leader-stall. They run only with this option.")
     double stallMs;
 
-@Option(names = "--count-work", description = "Count the allocations, system calls and thread switches of an append in the rows clients, latency and small-batches.")
-boolean countWork;
+    @Option(
+            names = "--count-work",
+            description =
+                    "Count the allocations, system calls and thread switches of an append in the rows clients, latency and small-batches.")
+    boolean countWork;
 
     @Option(
             names = "--jvm-option",

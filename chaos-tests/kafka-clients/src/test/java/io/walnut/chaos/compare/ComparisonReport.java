@@ -1,7 +1,5 @@
 package io.walnut.chaos.compare;
 
-import java.util.stream.Collectors;
-import java.util.Objects;
 import java.awt.Color;
 import java.awt.Graphics2D;
 import java.awt.image.BufferedImage;
@@ -13,8 +11,10 @@ import java.util.DoubleSummaryStatistics;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.ToDoubleFunction;
+import java.util.stream.Collectors;
 import java.util.stream.DoubleStream;
 import java.util.stream.Stream;
 import javax.imageio.ImageIO;
@@ -25,7 +25,7 @@ import org.knowm.xchart.XYChartBuilder;
 final class ComparisonReport {
     private static final int CHART_WIDTH = 760;
     private static final int CHART_HEIGHT = 440;
-private static final List<String> PROCESSES = List.of("client", "leader", "follower", "follower");
+    private static final List<String> PROCESSES = List.of("client", "leader", "follower", "follower");
 
     private final List<RowMeasurement> all;
     private final List<Contender> systems;
@@ -50,8 +50,8 @@ private static final List<String> PROCESSES = List.of("client", "leader", "follo
         figures(text);
         ratios(text);
         processorTime(text);
-work(text);
-warmUps(text);
+        work(text);
+        warmUps(text);
         List<RowMeasurement> doubtful =
                 all.stream().filter(each -> !each.warnings().isEmpty()).toList();
         text.append(doubtful.isEmpty() ? "" : "\n## Warnings\n\n");
@@ -140,36 +140,65 @@ warmUps(text);
     }
 
     private void work(StringBuilder text) {
-if (all.stream().allMatch(each -> each.work() == null)) { return; }
-text.append("\n## Work for each append\n\nThe time is without the compilers'. System calls and switches need `perf`, and the permission to trace.\n\n");
-header(text, List.of("system", "process", "bytes allocated", "system calls", "thread switches", "microseconds"));
-for (RowMeasurement each : all) {
-List<WorkCounts> work = Objects.requireNonNullElse(each.work(), List.of());
-for (int i = 0; i < work.size(); i++) {
-WorkCounts counts = work.get(i);
-line(text, each.title(), List.of(each.system().toString(), PROCESSES.get(i), Spread.text(counts.allocatedBytes()), Spread.text(counts.systemCalls()), Spread.text(counts.threadSwitches()), Spread.text(counts.seconds() * 1e6)));
-}
-}
-}
+        if (all.stream().allMatch(each -> each.work() == null)) {
+            return;
+        }
+        text.append(
+                "\n## Work for each append\n\nThe time is without the compilers'. System calls and switches need `perf`, and the permission to trace.\n\n");
+        header(
+                text,
+                List.of("system", "process", "bytes allocated", "system calls", "thread switches", "microseconds"));
+        for (RowMeasurement each : all) {
+            List<WorkCounts> work = Objects.requireNonNullElse(each.work(), List.of());
+            for (int i = 0; i < work.size(); i++) {
+                WorkCounts counts = work.get(i);
+                line(
+                        text,
+                        each.title(),
+                        List.of(
+                                each.system().toString(),
+                                PROCESSES.get(i),
+                                Spread.text(counts.allocatedBytes()),
+                                Spread.text(counts.systemCalls()),
+                                Spread.text(counts.threadSwitches()),
+                                Spread.text(counts.seconds() * 1e6)));
+            }
+        }
+    }
 
-private void warmUps(StringBuilder text) {
-var lines = new StringBuilder();
-for (RowMeasurement each : all) {
-WarmUpCurve curve = each.warmUp();
-if (curve != null && each.row().isSteady()) {
-String bound = curve.settled() ? "" : "over ";
-line(lines, each.title(), List.of(each.system().toString(), bound + Spread.text(curve.seconds()), bound + Spread.text(curve.compilerSeconds()),
-curve.rates().stream().map(rate -> Spread.text(rate)).collect(Collectors.joining("; "))));
-}
-}
-if (!lines.isEmpty()) {
-text.append("\n## Warm-up\n\nThe first workload of a system begins right after the start of its nodes.\n\n");
-header(text, List.of("system", "settled after, s", "compilers until then, s", "records/s in each " + WarmUpCurve.INTERVAL_SECONDS + " s"));
-text.append(lines);
-}
-}
+    private void warmUps(StringBuilder text) {
+        var lines = new StringBuilder();
+        for (RowMeasurement each : all) {
+            WarmUpCurve curve = each.warmUp();
+            if (curve != null && each.row().isSteady()) {
+                String bound = curve.settled() ? "" : "over ";
+                line(
+                        lines,
+                        each.title(),
+                        List.of(
+                                each.system().toString(),
+                                bound + Spread.text(curve.seconds()),
+                                bound + Spread.text(curve.compilerSeconds()),
+                                curve.rates().stream()
+                                        .map(rate -> Spread.text(rate))
+                                        .collect(Collectors.joining("; "))));
+            }
+        }
+        if (!lines.isEmpty()) {
+            text.append(
+                    "\n## Warm-up\n\nThe first workload of a system begins right after the start of its nodes.\n\n");
+            header(
+                    text,
+                    List.of(
+                            "system",
+                            "settled after, s",
+                            "compilers until then, s",
+                            "records/s in each " + WarmUpCurve.INTERVAL_SECONDS + " s"));
+            text.append(lines);
+        }
+    }
 
-/** Draws latency against offered load. Returns false, and draws nothing, if no fixed rate was measured. */
+    /** Draws latency against offered load. Returns false, and draws nothing, if no fixed rate was measured. */
     boolean plot(Path file) throws IOException {
         XYChart median = chart("p50", RoundResult::medianMillis);
         if (median.getSeriesCollection().isEmpty()) {

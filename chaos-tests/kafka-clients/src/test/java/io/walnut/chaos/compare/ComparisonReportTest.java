@@ -79,15 +79,31 @@ class ComparisonReportTest {
                 .contains("| 30 | - (!) |", "| 100 B, saturated | - (!) |", "kafka: failed: full");
     }
 
-
-@Test
-void workAndWarmUpAreSavedAndReported(@TempDir Path directory) throws IOException {
-var curve = new WarmUpCurve(List.of(new WarmUpCurve.Step(8, 800, 5), new WarmUpCurve.Step(16, 9600, 2)), false);
-String perf = "<not counted>,,raw_syscalls:sys_enter,0,100.00,,\n250,,context-switches,1188,100.00,,\n";
-var leader = new WorkCounts(500_000, WorkCounter.count(perf, WorkCounter.SYSTEM_CALLS), WorkCounter.count(perf, WorkCounter.THREAD_SWITCHES), 0.004);
-Path file = directory.resolve("results.jsonl");
-new RowMeasurement(Contender.WALNUT, ComparisonRow.CLIENTS, 0, "a machine", List.of(RoundResult.of(1, 1)), CLEAN, "", curve, List.of(new WorkCounts(1, 2, 3, 4e-6), leader.dividedBy(100))).appendTo(file);
-assertThat(new ComparisonReport(RowMeasurement.readAll(file)).markdown()).contains(
-"| walnut | client | 1 | 2 | 3 | 4 |", "| walnut | leader | 5,000 | - | 2.5 | 40 |", "| walnut | over 24 | over 7 | 200; 600 |");
-}
+    @Test
+    void workAndWarmUpAreSavedAndReported(@TempDir Path directory) throws IOException {
+        var curve = new WarmUpCurve(List.of(new WarmUpCurve.Step(8, 800, 5), new WarmUpCurve.Step(16, 9600, 2)), false);
+        String perf = "<not counted>,,raw_syscalls:sys_enter,0,100.00,,\n250,,context-switches,1188,100.00,,\n";
+        var leader = new WorkCounts(
+                500_000,
+                WorkCounter.count(perf, WorkCounter.SYSTEM_CALLS),
+                WorkCounter.count(perf, WorkCounter.THREAD_SWITCHES),
+                0.004);
+        Path file = directory.resolve("results.jsonl");
+        new RowMeasurement(
+                        Contender.WALNUT,
+                        ComparisonRow.CLIENTS,
+                        0,
+                        "a machine",
+                        List.of(RoundResult.of(1, 1)),
+                        CLEAN,
+                        "",
+                        curve,
+                        List.of(new WorkCounts(1, 2, 3, 4e-6), leader.dividedBy(100)))
+                .appendTo(file);
+        assertThat(new ComparisonReport(RowMeasurement.readAll(file)).markdown())
+                .contains(
+                        "| walnut | client | 1 | 2 | 3 | 4 |",
+                        "| walnut | leader | 5,000 | - | 2.5 | 40 |",
+                        "| walnut | over 24 | over 7 | 200; 600 |");
+    }
 }

@@ -14,7 +14,7 @@ enum ComparisonRow {
     MEMORY("anonymous memory of the largest node under load", "MB"),
     SATURATED_100("100 B, saturated", "records/s"),
     LZ4("1 KiB, saturated, lz4", "records/s"),
-CLIENTS_AFTER_BULK("16 clients, after the saturated rows", "records/s"),
+    CLIENTS_AFTER_BULK("16 clients, after the saturated rows", "records/s"),
     HALF_LOAD("p99 of single appends beside", "ms"),
     FIXED_RATE("p99 from the due time at", "ms"),
     FOLLOWER_STALL("a follower's disk stalls, p99 at", "ms"),
@@ -52,9 +52,11 @@ CLIENTS_AFTER_BULK("16 clients, after the saturated rows", "records/s"),
         return this == FIXED_RATE || stalls();
     }
 
-    boolean hasSingleRecordBatches() { return this == CLIENTS || this == LATENCY || this == SMALL_BATCHES; }
+    boolean hasSingleRecordBatches() {
+        return this == CLIENTS || this == LATENCY || this == SMALL_BATCHES;
+    }
 
-int partitions() {
+    int partitions() {
         return this == PARTITIONS || this == SMALL_BATCHES ? 1000 : 1;
     }
 

@@ -96,7 +96,7 @@ final class ContenderRun {
 
         RowMeasurement measure(int rate) throws Exception {
             WarmUpCurve warmUp = warmUp();
-int leader = cluster.leader(topic);
+            int leader = cluster.leader(topic);
             List<Long> pids = cluster.pids(leader);
             System.err.println(
                     system + " " + row + ": measuring; process ids of client, leader and followers: " + pids);
@@ -108,7 +108,7 @@ int leader = cluster.leader(topic);
                 }
             }
             List<WorkCounts> work = options.countWork && row.hasSingleRecordBatches() ? countWork(pids) : null;
-boolean stable = cluster.leader(topic) == leader && cluster.inSync(topic);
+            boolean stable = cluster.leader(topic) == leader && cluster.inSync(topic);
             return new RowMeasurement(
                     system,
                     row,
@@ -116,34 +116,43 @@ boolean stable = cluster.leader(topic) == leader && cluster.inSync(topic);
                     setup,
                     rounds,
                     sum(times),
-                    stable ? "" : "the leader changed, or a replica fell out of sync", warmUp, work);
-}
+                    stable ? "" : "the leader changed, or a replica fell out of sync",
+                    warmUp,
+                    work);
+        }
 
-/** Runs a round of its own, because counting slows the processes down. */
-private List<WorkCounts> countWork(List<Long> pids) throws Exception {
-try (Closer closer = Closer.create()) {
-List<WorkCounter> counters = new ArrayList<>();
-for (long pid : pids) { counters.add(closer.register(new WorkCounter(pid))); }
-// The classes of JMX make the JVMs discard some compiled code.
-load.run(options.seconds);
-for (WorkCounter counter : counters) { counter.start(); }
-long appends = load.run(options.seconds).records();
-List<WorkCounts> work = new ArrayList<>();
-for (WorkCounter counter : counters) { work.add(counter.stop().dividedBy(appends)); }
-return work;
-}
-}
+        /** Runs a round of its own, because counting slows the processes down. */
+        private List<WorkCounts> countWork(List<Long> pids) throws Exception {
+            try (Closer closer = Closer.create()) {
+                List<WorkCounter> counters = new ArrayList<>();
+                for (long pid : pids) {
+                    counters.add(closer.register(new WorkCounter(pid)));
+                }
+                // The classes of JMX make the JVMs discard some compiled code.
+                load.run(options.seconds);
+                for (WorkCounter counter : counters) {
+                    counter.start();
+                }
+                long appends = load.run(options.seconds).records();
+                List<WorkCounts> work = new ArrayList<>();
+                for (WorkCounter counter : counters) {
+                    work.add(counter.stop().dividedBy(appends));
+                }
+                return work;
+            }
+        }
 
-private WarmUpCurve warmUp() throws Exception {
-var rule = new WarmUpRule(warmUpLimit());
-List<WarmUpCurve.Step> steps = new ArrayList<>();
-ProcessorTime time;
-do {
-time = round(options.seconds, cluster.pids(0));
-steps.add(new WarmUpCurve.Step(time.elapsed(), rounds.removeLast().records(), time.compilers()));
-} while (!rule.endsAfter(time));
-return new WarmUpCurve(steps, rule.hasSettled());
-}
+        private WarmUpCurve warmUp() throws Exception {
+            var rule = new WarmUpRule(warmUpLimit());
+            List<WarmUpCurve.Step> steps = new ArrayList<>();
+            ProcessorTime time;
+            do {
+                time = round(options.seconds, cluster.pids(0));
+                steps.add(
+                        new WarmUpCurve.Step(time.elapsed(), rounds.removeLast().records(), time.compilers()));
+            } while (!rule.endsAfter(time));
+            return new WarmUpCurve(steps, rule.hasSettled());
+        }
 
         private double warmUpLimit() {
             if (row == ComparisonRow.MEMORY) {

@@ -71,7 +71,7 @@ record NodeCommands(List<ProcessBuilder> nodes, String kafkaEndpoints, String na
                 command.environment().keySet().removeIf(name -> name.startsWith("WALNUT_"));
                 command.environment().put("JAVA_HOME", System.getProperty("java.home"));
                 command.environment().put("WALNUT_HEAP", "1g");
-command.environment().put("WALNUT_CLIENT_CACHE", "off"); // or a training would run beside the load
+                command.environment().put("WALNUT_CLIENT_CACHE", "off"); // or a training would run beside the load
                 command.environment()
                         .put("WALNUT_JAVA_OPTS", KEEP_COMPILER_THREADS + " " + String.join(" ", jvmOptions));
                 nodes.add(command);

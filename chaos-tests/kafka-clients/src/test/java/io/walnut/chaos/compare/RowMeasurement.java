@@ -27,12 +27,21 @@ record RowMeasurement(
         String setup,
         List<RoundResult> rounds,
         @Nullable ProcessorTime time,
-        String problem, @Nullable WarmUpCurve warmUp, @Nullable List<WorkCounts> work) {
-private static final ObjectMapper JSON = new ObjectMapper();
+        String problem,
+        @Nullable WarmUpCurve warmUp,
+        @Nullable List<WorkCounts> work) {
+    private static final ObjectMapper JSON = new ObjectMapper();
 
-RowMeasurement(Contender system, ComparisonRow row, int offeredRate, String setup, List<RoundResult> rounds, @Nullable ProcessorTime time, String problem) {
-this(system, row, offeredRate, setup, rounds, time, problem, null, null);
-}
+    RowMeasurement(
+            Contender system,
+            ComparisonRow row,
+            int offeredRate,
+            String setup,
+            List<RoundResult> rounds,
+            @Nullable ProcessorTime time,
+            String problem) {
+        this(system, row, offeredRate, setup, rounds, time, problem, null, null);
+    }
 
     static List<RowMeasurement> readAll(Path file) throws IOException {
         try (var lines = JSON.readerFor(RowMeasurement.class).<RowMeasurement>readValues(file.toFile())) {

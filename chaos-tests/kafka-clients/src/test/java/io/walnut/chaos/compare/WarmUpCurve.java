@@ -25,7 +25,8 @@ record WarmUpCurve(List<Step> steps, boolean settled) {
     /** Returns the records per second of each complete interval. A round that spans two intervals is divided in proportion. */
     List<Double> rates() {
         return IntStream.range(0, (int) (seconds() / INTERVAL_SECONDS))
-                .mapToObj(i -> (recordsUntil((i + 1) * INTERVAL_SECONDS) - recordsUntil(i * INTERVAL_SECONDS)) / INTERVAL_SECONDS)
+                .mapToObj(i -> (recordsUntil((i + 1) * INTERVAL_SECONDS) - recordsUntil(i * INTERVAL_SECONDS))
+                        / INTERVAL_SECONDS)
                 .toList();
     }
 

@@ -15,7 +15,9 @@ final class WarmUpRule {
         secondsLeft -= round.elapsed();
         quietRounds = round.settled() ? quietRounds + 1 : 0;
         return hasSettled() || secondsLeft <= 0;
-}
+    }
 
-boolean hasSettled() { return quietRounds >= QUIET_ROUNDS; }
+    boolean hasSettled() {
+        return quietRounds >= QUIET_ROUNDS;
+    }
 }

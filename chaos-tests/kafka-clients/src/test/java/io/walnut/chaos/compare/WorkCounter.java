@@ -46,7 +46,18 @@ final class WorkCounter implements Closeable {
 
     /** Returns null if {@code perf} is missing or lacks the permission. It counts while its command runs, which waits for its input to end. */
     private @Nullable Process startPerf() {
-        var command = new ProcessBuilder("perf", "stat", "-x,", "-e", SYSTEM_CALLS + "," + THREAD_SWITCHES, "-p", Long.toString(pid), "--", "sh", "-c", "echo; cat");
+        var command = new ProcessBuilder(
+                "perf",
+                "stat",
+                "-x,",
+                "-e",
+                SYSTEM_CALLS + "," + THREAD_SWITCHES,
+                "-p",
+                Long.toString(pid),
+                "--",
+                "sh",
+                "-c",
+                "echo; cat");
         try {
             Process started = command.start();
             return started.getInputStream().read() < 0 ? null : started;

@@ -1,6 +1,5 @@
 package io.walnut.chaos.compare;
 
-
 /**
  * The work that one process has done in a round.
  *
@@ -10,6 +9,7 @@ package io.walnut.chaos.compare;
  */
 record WorkCounts(double allocatedBytes, double systemCalls, double threadSwitches, double seconds) {
     WorkCounts dividedBy(long appends) {
-        return new WorkCounts(allocatedBytes / appends, systemCalls / appends, threadSwitches / appends, seconds / appends);
+        return new WorkCounts(
+                allocatedBytes / appends, systemCalls / appends, threadSwitches / appends, seconds / appends);
     }
 }
