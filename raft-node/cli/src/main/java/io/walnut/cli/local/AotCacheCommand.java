@@ -61,8 +61,7 @@ public final class AotCacheCommand implements Callable<Integer> {
             throw new IOException("there is no installation to create a cache for; run bin/walnut of a distribution");
         }
         Path cache = userCache != null ? userCache.toAbsolutePath() : AotCache.of(Path.of(home));
-        // The launcher derives that name from the jars and the JDK, which may have been replaced since the node
-        // started.
+        // The launcher derives that name from the jars and the JDK, which may have changed since the node started.
         if (userCache != null
                 && !cache.equals(Path.of(System.getProperty("walnut.node-cache", ""))
                         .toAbsolutePath()

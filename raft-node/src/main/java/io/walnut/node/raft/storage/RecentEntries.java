@@ -44,7 +44,6 @@ final class RecentEntries {
         while (first < index && isOverLimit(index)) {
             drop(first++);
         }
-
         slots.set((int) index & mask, entry.retain());
         end = index + 1;
     }

@@ -801,18 +801,15 @@ public sealed interface Command {
             case TrimSeries _, Supersede _ -> StateVersion.SUPERSEDED_VALUES;
             case Retain retain when retain.hasExactOffsets() -> StateVersion.SUPERSEDED_VALUES;
             case Compact compact when compact.forgottenEnd() > 0 -> StateVersion.KEY_VERSIONS;
-
             case Redeliver _ -> StateVersion.REDELIVERIES;
             case Transaction transaction
             when transaction.settlements().stream().anyMatch(Settlement::endsRedelivery) -> StateVersion.REDELIVERIES;
             case Lease lease when lease.wholeTopic() -> StateVersion.TOPIC_LEASES;
             case Transaction transaction when AppendItem.needVersions(transaction.items()) -> StateVersion.KEY_VERSIONS;
-
             case Transaction transaction when AppendItem.needTopics(transaction.items()) -> StateVersion.STORED_TOPICS;
             case Transaction transaction when !transaction.settlements().isEmpty() -> StateVersion.QUEUES;
             case Configure configure
             when configure.changes().keySet().stream().anyMatch(setting -> setting.stateVersion() == 3) -> 3;
-
             case Transaction transaction when AppendItem.needFlags(transaction.items()) -> 3;
             case Compact compact when !compact.compaction().holds().isEmpty() -> StateVersion.DELETE_HOLDS;
             case Compact compact when compact.lagMs() != Compact.ANY_LAG -> StateVersion.LAG_CHECKS;
