@@ -174,6 +174,10 @@ class LauncherTest {
 
         assertThat(output(environment, server)).contains("-XX:AOTCache=" + cache);
         assertThat(output(environment, "WALNUT_AOT_CACHE=off " + server)).doesNotContain(".aot");
+        for (String options : List.of("WALNUT_JAVA_OPTS=-Xshare:off", "JAVA_TOOL_OPTIONS=-XX:SharedArchiveFile=a", "JDK_JAVA_OPTIONS=@a")) {
+            assertThat(output(environment, options + " " + server)).doesNotContain(".aot");
+        }
+        assertThat(output(environment, "WALNUT_NODE_JAVA_OPTS=-Xshare:off " + launcher + " up")).doesNotContain(".aot");
         Files.writeString(jar, "new");
         assertThat(output(environment, server)).doesNotContain("AOTCache", cache.toString());
     }
