@@ -137,7 +137,7 @@ class VisibleEntriesTest {
     }
 
     @Test
-    void anAppliedEntryKeepsOnlyItsBytes() throws Exception {
+    void aCachedEntryKeepsOnlyItsBytes() throws Exception {
         var recent = new RecentEntries(8, 1000, 100, 0);
         List<LogEntryProto> entries =
                 LongStream.range(0, 4).mapToObj(index -> entry(index, 20)).toList();
@@ -151,7 +151,7 @@ class VisibleEntriesTest {
         try (Entry applied = Objects.requireNonNull(recent.get(1));
                 Entry waiting = Objects.requireNonNull(recent.get(2))) {
             assertThat(applied.parse()).isEqualTo(entries.get(1)).isNotSameAs(entries.get(1));
-            assertThat(waiting.parse()).isSameAs(entries.get(2));
+            assertThat(waiting.parse()).isEqualTo(entries.get(2)).isNotSameAs(entries.get(2));
         }
         recent.reset(0);
     }
