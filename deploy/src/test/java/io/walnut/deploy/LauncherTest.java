@@ -170,8 +170,12 @@ class LauncherTest {
                 .doesNotContain("AOTCache");
         Path cache = Path.of(first.replaceFirst("(?s).*-Dwalnut.node-cache=(\\S+).*", "$1"));
         Files.createDirectories(cache.getParent());
-        Files.createFile(cache);
+        Files.writeString(cache, "damaged");
+        output(environment, "printf classes | cksum >" + cache + ".sum");
+        assertThat(output(environment, server)).contains("which is damaged", "-Dwalnut.node-cache=" + cache).doesNotContain("AOTCache");
+        assertThat(cache).doesNotExist();
 
+        Files.writeString(cache, "classes");
         assertThat(output(environment, server)).contains("-XX:AOTCache=" + cache);
         assertThat(output(environment, "WALNUT_AOT_CACHE=off " + server)).doesNotContain(".aot");
         for (String options : List.of("WALNUT_JAVA_OPTS=-Xshare:off", "JAVA_TOOL_OPTIONS=-XX:SharedArchiveFile=a", "JDK_JAVA_OPTIONS=@a")) {

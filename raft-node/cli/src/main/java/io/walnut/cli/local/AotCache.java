@@ -93,16 +93,21 @@ final class AotCache {
 
     /** Returns the checksum, size and name of each jar beside the cache. */
     static byte[] checksumJars(Path cache) throws IOException {
-        Path lib = cache.toAbsolutePath().resolveSibling("");
-        ProcessBuilder builder = new ProcessBuilder("sh", "-c", "exec cksum -- *.jar")
-                .directory(lib.toFile())
+        return cksum(cache, "-- *.jar");
+    }
+
+    /** Runs {@code cksum} in the directory of a file. The words for the shell may refer to that file as {@code $0}. */
+    private static byte[] cksum(Path file, String words) throws IOException {
+        Path directory = file.toAbsolutePath().resolveSibling("");
+        ProcessBuilder builder = new ProcessBuilder("sh", "-c", "exec cksum " + words, file.toAbsolutePath().toString())
+                .directory(directory.toFile())
                 .redirectError(ProcessBuilder.Redirect.DISCARD);
         builder.environment().put("LC_ALL", "C"); // for the order of the names
         Process process = builder.start();
         try (InputStream output = process.getInputStream()) {
             byte[] checksums = output.readAllBytes();
             if (process.onExit().join().exitValue() != 0) {
-                throw new IOException("cannot compute the checksums of the jars in " + lib
+                throw new IOException("cannot compute the checksums of the files in " + directory
                         + "; check that they are readable and that cksum is on the PATH");
             }
             return checksums;
@@ -120,8 +125,14 @@ final class AotCache {
         Files.write(checksumFile(cache), checksums);
     }
 
+    /** Replaces the cache of a user. The launcher deletes it unless it has the checksum that is stored beside it. */
+    static void installForUser(Path created, Path cache) throws IOException {
+        Files.write(cache.resolveSibling(cache.getFileName() + ".sum"), cksum(created, "<\"$0\""));
+        move(created, cache);
+    }
+
     /** Syncs the file first, because a JVM may crash on a cache that a power cut has left incomplete. */
-    static void move(Path created, Path cache) throws IOException {
+    private static void move(Path created, Path cache) throws IOException {
         try (FileChannel file = FileChannel.open(created)) {
             file.force(true);
         }

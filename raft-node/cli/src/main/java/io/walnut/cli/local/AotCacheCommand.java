@@ -114,7 +114,7 @@ public final class AotCacheCommand implements Callable<Integer> {
             if (userCache == null) {
                 AotCache.install(created, cache, checksums);
             } else {
-                AotCache.move(created, cache);
+                AotCache.installForUser(created, cache);
             }
             throwaway.done();
         }

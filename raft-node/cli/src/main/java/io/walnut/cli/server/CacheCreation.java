@@ -118,6 +118,7 @@ final class CacheCreation {
                     .skip(CACHES_KEPT - 1)
                     .toList()) {
                 Files.delete(old);
+                Files.deleteIfExists(Path.of(old + ".sum"));
             }
         }
     }

@@ -41,6 +41,14 @@ class AotCacheTest {
     }
 
     @Test
+    void theChecksumOfAUsersCacheHasNoName() throws IOException {
+        AotCache.installForUser(Files.createFile(home.resolve("it's $new")), home.resolve("1.aot"));
+
+        assertThat(home.resolve("1.aot")).exists();
+        assertThat(home.resolve("1.aot.sum")).hasContent("4294967295 0\n");
+    }
+
+    @Test
     void aJarThatChangedOnlyInContentMakesTheCacheStale() throws IOException {
         FileTime before = Files.getLastModifiedTime(jar);
         Files.setLastModifiedTime(Files.writeString(jar, "32MiB"), before);
