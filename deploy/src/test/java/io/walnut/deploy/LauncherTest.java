@@ -172,16 +172,20 @@ class LauncherTest {
         Files.createDirectories(cache.getParent());
         Files.writeString(cache, "damaged");
         output(environment, "printf classes | cksum >" + cache + ".sum");
-        assertThat(output(environment, server)).contains("which is damaged", "-Dwalnut.node-cache=" + cache).doesNotContain("AOTCache");
+        assertThat(output(environment, server))
+                .contains("which is damaged", "-Dwalnut.node-cache=" + cache)
+                .doesNotContain("AOTCache");
         assertThat(cache).doesNotExist();
 
         Files.writeString(cache, "classes");
         assertThat(output(environment, server)).contains("-XX:AOTCache=" + cache);
         assertThat(output(environment, "WALNUT_AOT_CACHE=off " + server)).doesNotContain(".aot");
-        for (String options : List.of("WALNUT_JAVA_OPTS=-Xshare:off", "JAVA_TOOL_OPTIONS=-XX:SharedArchiveFile=a", "JDK_JAVA_OPTIONS=@a")) {
+        for (String options : List.of(
+                "WALNUT_JAVA_OPTS=-Xshare:off", "JAVA_TOOL_OPTIONS=-XX:SharedArchiveFile=a", "JDK_JAVA_OPTIONS=@a")) {
             assertThat(output(environment, options + " " + server)).doesNotContain(".aot");
         }
-        assertThat(output(environment, "WALNUT_NODE_JAVA_OPTS=-Xshare:off " + launcher + " up")).doesNotContain(".aot");
+        assertThat(output(environment, "WALNUT_NODE_JAVA_OPTS=-Xshare:off " + launcher + " up"))
+                .doesNotContain(".aot");
         Files.writeString(jar, "new");
         assertThat(output(environment, server)).doesNotContain("AOTCache", cache.toString());
     }

@@ -99,7 +99,8 @@ final class AotCache {
     /** Runs {@code cksum} in the directory of a file. The words for the shell may refer to that file as {@code $0}. */
     private static byte[] cksum(Path file, String words) throws IOException {
         Path directory = file.toAbsolutePath().resolveSibling("");
-        ProcessBuilder builder = new ProcessBuilder("sh", "-c", "exec cksum " + words, file.toAbsolutePath().toString())
+        ProcessBuilder builder = new ProcessBuilder(
+                        "sh", "-c", "exec cksum " + words, file.toAbsolutePath().toString())
                 .directory(directory.toFile())
                 .redirectError(ProcessBuilder.Redirect.DISCARD);
         builder.environment().put("LC_ALL", "C"); // for the order of the names

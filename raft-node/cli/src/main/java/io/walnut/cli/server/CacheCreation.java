@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -56,6 +57,21 @@ final class CacheCreation {
                     Path.of(System.getProperty("walnut.home"), "bin", "walnut"), Path.of(cache), tls, SPARE_BYTES);
             Thread.ofPlatform().daemon().name("aot-cache").start(() -> creation.runLater(dataDirectory));
         }
+    }
+
+    /** The JVM's own warnings are off, because they would go to the standard output. */
+    static void reportIfIgnored() {
+        if (isIgnored(
+                ManagementFactory.getRuntimeMXBean().getInputArguments(), System.getProperty("java.vm.info", ""))) {
+            LOG.info(
+                    "the JVM ignores the AOT cache, so this node starts more slowly. The cause is another JDK, or an option such as an agent,"
+                            + " remote JMX, a flight recording, ZGC or a heap of 32 GiB or more");
+        }
+    }
+
+    static boolean isIgnored(List<String> jvmOptions, String jvmInfo) {
+        return !jvmInfo.contains("sharing")
+                && jvmOptions.stream().anyMatch(option -> option.startsWith("-XX:AOTCache="));
     }
 
     private void runLater(Path dataDirectory) {

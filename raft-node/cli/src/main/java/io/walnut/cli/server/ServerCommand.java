@@ -128,6 +128,7 @@ public final class ServerCommand implements Callable<Integer> {
         } finally {
             started.cancel(false);
         }
+        CacheCreation.reportIfIgnored();
         CacheCreation.startIfMissing(config.dataDir(), config.security().tls().isPresent());
         // Waits for ever. The shutdown hook ends the process.
         new CountDownLatch(1).await();

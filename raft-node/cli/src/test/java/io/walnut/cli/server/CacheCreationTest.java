@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -61,6 +62,16 @@ class CacheCreationTest {
                 .isThrownBy(() -> creation(script, AMPLE).create(directory.resolve("data"), AMPLE))
                 .withMessageContaining("free space");
         assertThat(cache()).doesNotExist();
+    }
+
+    @Test
+    void aCacheCountsAsIgnoredIfTheJvmSharesNoClasses() {
+        assertThat(CacheCreation.isIgnored(List.of("-XX:AOTCache=a"), "mixed mode"))
+                .isTrue();
+        assertThat(CacheCreation.isIgnored(List.of("-XX:AOTCache=a"), "mixed mode, sharing"))
+                .isFalse();
+        assertThat(CacheCreation.isIgnored(List.of("-Xshare:off"), "mixed mode"))
+                .isFalse();
     }
 
     @Test
