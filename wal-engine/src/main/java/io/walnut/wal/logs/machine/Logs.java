@@ -24,10 +24,11 @@ import org.jspecify.annotations.Nullable;
 public final class Logs implements LogSeries.Logs {
     private static final int CACHED_ATTRIBUTES = 256;
 
-    private final LogStateMachine state;
+    /** By the hash of the text, so it is no part of any state. The Kafka port needs a topic's attributes for each batch. */
+    private static final AtomicReferenceArray<@Nullable Decoded> DECODED =
+            new AtomicReferenceArray<>(CACHED_ATTRIBUTES);
 
-    /** By log id, modulo the length. The Kafka port needs a topic's attributes for each batch. */
-    private final AtomicReferenceArray<@Nullable Decoded> decoded = new AtomicReferenceArray<>(CACHED_ATTRIBUTES);
+    private final LogStateMachine state;
 
     private record Decoded(String text, LogAttributes attributes) {}
 
@@ -151,11 +152,11 @@ public final class Logs implements LogSeries.Logs {
     public LogAttributes attributes(long logId) {
         LogState log = state.byId.get(logId);
         String text = log == null ? "" : log.attributes();
-        int slot = Math.floorMod(logId, CACHED_ATTRIBUTES);
-        Decoded known = decoded.get(slot);
+        int slot = Math.floorMod(text.hashCode(), CACHED_ATTRIBUTES);
+        Decoded known = DECODED.get(slot);
         if (known == null || !known.text.equals(text)) {
             known = new Decoded(text, LogAttributes.decode(text));
-            decoded.set(slot, known);
+            DECODED.set(slot, known);
         }
         return known.attributes;
     }
