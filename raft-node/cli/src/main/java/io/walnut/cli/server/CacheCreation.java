@@ -81,7 +81,7 @@ final class CacheCreation {
         } catch (IOException | InterruptedException | RuntimeException e) {
             LOG.info(
                     "no AOT cache was created: {}. Run 'walnut aot-cache' to start faster",
-                    e instanceof FileSystemException ? e : e.getMessage());
+                    e instanceof FileSystemException ? e.toString() : e.getMessage());
         }
     }
 
