@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -186,7 +187,10 @@ class LauncherTest {
         }
         assertThat(output(environment, "WALNUT_NODE_JAVA_OPTS=-Xshare:off " + launcher + " up"))
                 .doesNotContain(".aot");
-        Files.writeString(jar, "new");
+        FileTime built = Files.getLastModifiedTime(jar);
+        Files.setLastModifiedTime(jar, FileTime.fromMillis(built.toMillis() + 5_000));
+        assertThat(output(environment, server)).doesNotContain("AOTCache", cache.toString());
+        Files.setLastModifiedTime(Files.writeString(jar, "new"), built);
         assertThat(output(environment, server)).doesNotContain("AOTCache", cache.toString());
     }
 

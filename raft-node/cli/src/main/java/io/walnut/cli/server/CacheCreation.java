@@ -64,7 +64,7 @@ final class CacheCreation {
         if (isIgnored(
                 ManagementFactory.getRuntimeMXBean().getInputArguments(), System.getProperty("java.vm.info", ""))) {
             LOG.info(
-                    "the JVM ignores the AOT cache, so this node starts more slowly. The cause is another JDK, or an option such as an agent,"
+                    "the JVM ignores the AOT cache, so this node starts more slowly. The cause is another JDK, jars that have been copied, or an option such as an agent,"
                             + " remote JMX, a flight recording, ZGC or a heap of 32 GiB or more");
         }
     }
