@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -78,13 +79,20 @@ public final class AotCacheCommand implements Callable<Integer> {
         return 0;
     }
 
-    private static void deleteLeftovers(Path directory) throws IOException {
+    /** An earlier run may have been killed at any step, even while it was deleting its files. */
+    static void deleteLeftovers(Path directory) throws IOException {
         UnfinishedCluster.delete(directory);
-        if (Files.isDirectory(directory.resolve("n1"))) {
-            try (LocalCluster left = LocalCluster.open(directory, LocalCluster.DEFAULT_HEAP)) {
-                left.killAll();
-                left.delete();
+        List<Path> left;
+        try (Stream<Path> children = Files.list(directory)) {
+            left = children.filter(child -> !child.endsWith(UpLock.FILE)).toList();
+        }
+        if (left.stream().anyMatch(node -> Files.exists(node.resolve(ConfigFile.NAME)))) {
+            try (LocalCluster cluster = LocalCluster.open(directory, LocalCluster.DEFAULT_HEAP)) {
+                cluster.killAll();
             }
+        }
+        for (Path child : left) {
+            ClusterFiles.deleteTree(child);
         }
     }
 
@@ -99,9 +107,8 @@ public final class AotCacheCommand implements Callable<Integer> {
         try (ThrowawayCluster throwaway = new ThrowawayCluster(
                 LocalCluster.create(directory, tls ? settings.tls(directory) : settings, List.of()), false)) {
             LocalCluster cluster = throwaway.cluster();
-            Path created =
-                    Files.createDirectories(cluster.node("n1").dataDirectory()).resolve("walnut.aot");
-            train(cluster, created);
+            Path created = throwaway.addDirectory("cache").resolve("walnut.aot");
+            train(throwaway, created);
             List<String> killed = cluster.stop(WRITING_TIMEOUT);
             if (!killed.isEmpty() || !Files.exists(created)) {
                 throw new IOException("the JVM has not written a cache; the end of its output is in "
@@ -124,9 +131,10 @@ public final class AotCacheCommand implements Callable<Integer> {
      * The cache also holds what the compiler has learned. So n1 recovers from a crash, follows, and then takes over: it has the first
      * turn.
      */
-    private static void train(LocalCluster cluster, Path cache) throws IOException, InterruptedException {
+    private static void train(ThrowawayCluster throwaway, Path cache) throws IOException, InterruptedException {
+        LocalCluster cluster = throwaway.cluster();
         for (String node : List.of("n2", "n3", "n1")) {
-            cluster.start(node, QUICK_COMPILER);
+            throwaway.guard(() -> cluster.start(node, QUICK_COMPILER));
         }
         cluster.awaitReady(LocalCluster.START_TIMEOUT);
         var load = new TrainingLoad(cluster);
@@ -135,14 +143,14 @@ public final class AotCacheCommand implements Callable<Integer> {
             try (Appender appender = walnut.appender("kept")) {
                 TrainingLoad.appendBulk(appender, RECORDS);
             }
-            cluster.kill("n1");
-            cluster.start("n1", AotCache.optionsToCreate(cache)); // meanwhile, one of the others is elected
+            cluster.kill("n1"); // so that one of the others is elected
+            throwaway.guard(() -> cluster.start("n1", AotCache.optionsToCreate(cache)));
             cluster.awaitReady(LocalCluster.START_TIMEOUT);
             load.run("following");
             String leader = walnut.status().leaderId();
             if (!leader.isEmpty() && !leader.equals("n1")) {
                 cluster.kill(leader);
-                cluster.start(leader, QUICK_COMPILER);
+                throwaway.guard(() -> cluster.start(leader, QUICK_COMPILER));
                 cluster.awaitReady(LocalCluster.START_TIMEOUT);
             }
             var _ = new ClusterMembers(walnut).transferLeader("n1");

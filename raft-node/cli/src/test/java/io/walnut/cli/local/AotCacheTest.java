@@ -49,6 +49,17 @@ class AotCacheTest {
     }
 
     @Test
+    void theFilesOfATrainingAreDeletedEvenIfTheyAreNoCluster() throws IOException {
+        Path work = home.resolve("work");
+        Files.createFile(Files.createDirectories(work.resolve("n1")).resolve("node.log"));
+        Files.createFile(work.resolve(UpLock.FILE));
+
+        AotCacheCommand.deleteLeftovers(work);
+
+        assertThat(work.toFile().list()).containsExactly(UpLock.FILE);
+    }
+
+    @Test
     void aJarThatChangedOnlyInContentMakesTheCacheStale() throws IOException {
         FileTime before = Files.getLastModifiedTime(jar);
         Files.setLastModifiedTime(Files.writeString(jar, "32MiB"), before);
