@@ -10,8 +10,10 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -32,6 +34,13 @@ final class CacheCreation {
 
     /** Of memory and of disk space: about twice what the training takes. */
     private static final long SPARE_BYTES = 4L << 30;
+
+    /** Linux may share the processors equally among sessions, whatever the priority of their processes. So this starts one with a low priority. */
+    private static final String LOWEST_PRIORITY = """
+            [ -w /proc/self/autogroup ] && command -v setsid >/dev/null &&
+              exec setsid sh -c 'echo 19 >/proc/self/autogroup; exec nice -n 19 "$@"' sh "$@"
+            exec nice -n 19 "$@"
+            """;
 
     private static final int CACHES_KEPT = 3;
     private static final Pattern AVAILABLE = Pattern.compile("MemAvailable: +(\\d+) kB");
@@ -111,19 +120,34 @@ final class CacheCreation {
     private void train() throws IOException, InterruptedException {
         Path output = directory.resolve("training.log");
         var command = new ProcessBuilder(
-                        "nice", "-n", "19", launcher.toString(), "aot-cache", "--tls=" + tls, "--user-cache=" + cache)
+                        "sh",
+                        "-c",
+                        LOWEST_PRIORITY,
+                        "sh",
+                        launcher.toString(),
+                        "aot-cache",
+                        "--tls=" + tls,
+                        "--user-cache=" + cache)
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile());
         command.environment().keySet().retainAll(Set.of("PATH", "HOME", "XDG_CACHE_HOME"));
         command.environment().put("JAVA_HOME", System.getProperty("java.home"));
         Process training = command.start();
+        Set<ProcessHandle> nodes = new HashSet<>();
         try {
             Runtime.getRuntime().addShutdownHook(new Thread(training::destroy));
-            if (!training.waitFor(TIMEOUT) || training.exitValue() != 0) {
-                throw new IOException("the training has not finished; see " + output);
+            for (long waited = 0; !training.waitFor(1, TimeUnit.SECONDS); waited++) {
+                if (waited > TIMEOUT.toSeconds()) {
+                    throw new IOException("the training takes too long; see " + output);
+                }
+                training.descendants().forEach(nodes::add);
             }
         } finally {
             training.destroy(); // it then ends its nodes, and deletes their files
+        }
+        if (training.exitValue() != 0) {
+            nodes.forEach(ProcessHandle::destroyForcibly); // it may have been killed
+            throw new IOException("the training has failed; see " + output);
         }
     }
 

@@ -3,6 +3,7 @@ package io.walnut.cli.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import io.walnut.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,6 +11,7 @@ import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -72,6 +74,22 @@ class CacheCreationTest {
                 .isFalse();
         assertThat(CacheCreation.isIgnored(List.of("-Xshare:off"), "mixed mode"))
                 .isFalse();
+    }
+
+    @Test
+    @Tag("full")
+    void theNodesOfAKilledTrainingAreEnded() throws IOException {
+        // The script stays long enough for its child to be noticed.
+        String script = "(trap '' HUP; exec sleep 60) & echo $!; sleep 3; kill -9 $$";
+        assertThatIOException().isThrownBy(() -> creation(script, 1).create(directory.resolve("data"), AMPLE));
+
+        long child = Long.parseLong(
+                Files.readString(cache().resolveSibling("training.log")).strip());
+        Await.await(
+                "the child has ended",
+                () -> ProcessHandle.of(child)
+                        .flatMap(process -> process.info().command())
+                        .isEmpty());
     }
 
     @Test
