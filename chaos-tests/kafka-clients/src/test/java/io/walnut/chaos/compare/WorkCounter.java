@@ -27,6 +27,7 @@ final class WorkCounter implements Closeable {
     private long bytesAtStart;
     private double secondsAtStart;
 
+    @SuppressWarnings("BanJNDI") // the address is that of a JVM which this command has started
     WorkCounter(long pid) throws IOException, AttachNotSupportedException {
         this.pid = pid;
         VirtualMachine jvm = VirtualMachine.attach(Long.toString(pid));
