@@ -182,7 +182,9 @@ class LauncherTest {
         assertThat(output(environment, server)).contains("-XX:AOTCache=" + cache);
         assertThat(output(environment, "WALNUT_AOT_CACHE=off " + server)).doesNotContain(".aot");
         for (String options : List.of(
-                "WALNUT_JAVA_OPTS=-Xshare:off", "JAVA_TOOL_OPTIONS=-XX:SharedArchiveFile=a", "JDK_JAVA_OPTIONS=@a")) {
+                "WALNUT_JAVA_OPTS=-Xshare:off",
+                "JAVA_TOOL_OPTIONS=-XX:SharedArchiveFile=a",
+                "JDK_JAVA_OPTIONS='\"@a b\"'")) {
             assertThat(output(environment, options + " " + server)).doesNotContain(".aot");
         }
         assertThat(output(environment, "WALNUT_NODE_JAVA_OPTS=-Xshare:off " + launcher + " up"))

@@ -74,7 +74,7 @@ final class CacheCreation {
                 ManagementFactory.getRuntimeMXBean().getInputArguments(), System.getProperty("java.vm.info", ""))) {
             LOG.info(
                     "the JVM ignores the AOT cache, so this node starts more slowly. The cause is another JDK, jars that have been copied, or an option such as an agent,"
-                            + " remote JMX, a flight recording, ZGC or a heap of 32 GiB or more");
+                            + " remote JMX, a flight recording, ZGC or a heap of 32 GiB or more. Unless it is an option, delete the cache or create it again");
         }
     }
 
