@@ -76,7 +76,8 @@ final class ChaosTrial {
         if (!run.damages().isEmpty()) {
             signs.add(BugTrial.DAMAGED);
         }
-        if (run.brokenOff().contains("has lost acknowledged entries")) {
+        if (run.brokenOff().contains("has lost acknowledged entries")
+                || run.brokenOff().contains("the leader lacks committed entries")) {
             signs.add(BugTrial.ENTRIES_LOST);
         }
         if (!run.brokenOff().isEmpty()) {

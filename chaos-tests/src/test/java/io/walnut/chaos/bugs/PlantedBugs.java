@@ -193,14 +193,21 @@ final class PlantedBugs {
     /** In clusters whose nodes have a network and a disk of their own each. */
     private static List<PlantedBug> namespaces() {
         return List.of(
-                bug("commit-without-majority", PARTITION_CLIENTS, LEADER_ALONE, LOST, DIVERGENT),
+                bug("commit-without-majority", PARTITION_CLIENTS, LEADER_ALONE, LOST, DIVERGENT, BugTrial.ENTRIES_LOST),
                 // A follower has little time to be behind a leader that is new, unless messages are slow.
                 bug(
                         "inconsistent-follower-counted",
                         KILL_LEADER_STORM,
                         suite("raft-node", "io.walnut.node.raft.RefusedEntriesTest")),
                 // What a leader takes for stored it never sends again.
-                bug("sent-counts-as-stored", PARTITION_CLIENTS, LEADER_ALONE, LOST, DIVERGENT, BugTrial.NOT_READY),
+                bug(
+                        "sent-counts-as-stored",
+                        PARTITION_CLIENTS,
+                        LEADER_ALONE,
+                        LOST,
+                        DIVERGENT,
+                        BugTrial.NOT_READY,
+                        BugTrial.ENTRIES_LOST),
                 bug("failure-answered-as-success", PARTITION_CLIENTS, LEADER_ALONE, LOST, DIVERGENT, DUPLICATE),
                 bug(
                         "altered-message-taken",
