@@ -32,7 +32,7 @@ final class BugTrial {
 
     /** The cluster did not come back in time. */
     static final String NOT_READY = "NOT_READY";
-    /** The nodes notice by themselves that acknowledged entries are gone, and stop or elect no leader before a client can see it. */
+    /** The nodes notice by themselves that acknowledged entries are gone. They stop, or elect no leader, so no client sees the loss. */
     static final String ENTRIES_LOST = "ENTRIES_LOST";
 
     /** A node says that it cannot read what it has. */
