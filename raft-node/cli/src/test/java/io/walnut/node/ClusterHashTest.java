@@ -14,6 +14,7 @@ import io.walnut.cli.cluster.HashCommand;
 import io.walnut.cli.output.ExitCode;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.node.raft.vote.TermFingerprint;
 import io.walnut.protocol.admin.v1.HashRequest;
 import io.walnut.protocol.admin.v1.HashResponse;
 import io.walnut.protocol.admin.v1.HashServiceGrpc;
@@ -41,6 +42,10 @@ class ClusterHashTest {
         try (StorageCluster cluster = new StorageCluster(directory)) {
             for (String log : List.of("a", "b", "empty", "z")) {
                 cluster.walnut.createLog(log);
+            }
+            // A member stops if one of the first entries of a term differs, so the record that is altered below comes after them.
+            for (int i = 0; i < TermFingerprint.MAX_CHECKSUMS; i++) {
+                cluster.walnut.createLog("unused-" + i);
             }
             cluster.append("a", 0, 10);
             String one = hash(cluster).hash();
