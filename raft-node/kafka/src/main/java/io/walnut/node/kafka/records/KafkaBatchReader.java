@@ -117,6 +117,17 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
         return (DefaultRecordBatch) MemoryRecords.readableRecords(bytes.slice()).firstBatch();
     }
 
+    /** Checks the first batch in a buffer. Kafka's own method reads a read-only buffer on the heap one byte at a time. */
+    static boolean hasItsChecksum(ByteBuffer bytes) {
+        DefaultRecordBatch batch = header(bytes);
+        if (batch.sizeInBytes() < DefaultRecordBatch.RECORD_BATCH_OVERHEAD) {
+            return false;
+        }
+        var crc = new CRC32C();
+        crc.update(bytes.slice(bytes.position() + ATTRIBUTES_AT, batch.sizeInBytes() - ATTRIBUTES_AT));
+        return crc.getValue() == batch.checksum();
+    }
+
     /** Returns whether a buffer begins with the header of a transactional batch. Accepts any bytes. */
     public static boolean isTransactional(ByteBuffer bytes) {
         return bytes.remaining() >= DefaultRecordBatch.RECORD_BATCH_OVERHEAD
@@ -198,7 +209,7 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
     }
 
     private void requireChecksum() throws ServiceException {
-        if (!batch.isValid()) {
+        if (!hasItsChecksum(bytes)) {
             throw ServiceException.of(
                     ServiceException.Code.CHECKSUM_MISMATCH,
                     "the batch does not have the CRC32C that its producer computed");

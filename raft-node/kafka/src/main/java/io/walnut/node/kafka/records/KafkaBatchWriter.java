@@ -149,7 +149,7 @@ public final class KafkaBatchWriter {
         } else {
             copy(rest);
         }
-        return KafkaBatchReader.header(batch).isValid();
+        return KafkaBatchReader.hasItsChecksum(batch);
     }
 
     /** Returns whether the batch is intact. */
