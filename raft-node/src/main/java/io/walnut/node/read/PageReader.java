@@ -402,13 +402,14 @@ public final class PageReader {
         int batches = Math.clamp(records, 1, Threshold.READ_BATCHES.or(MOST_BATCHES) - 1) + 1;
         LogStateMachine current = state();
         try {
-            return current.batches().span(logId, query.fromOffset, batches);
+            return current.batches().span(logId, query.fromOffset, batches, query.maxBytes);
         } catch (UncheckedIOException e) {
             if (!state().equals(current)) { // a snapshot was installed
                 return span(logId, query);
             }
             if (batches > 2) { // the reader gets what lies before the damage
-                return span(logId, new Query(query.fromOffset, query.toOffset, (batches - 1) / 2, 0, null));
+                return span(
+                        logId, new Query(query.fromOffset, query.toOffset, (batches - 1) / 2, query.maxBytes, null));
             }
             throw new UnreadableException(query.fromOffset + 1, Objects.requireNonNull(e.getCause()));
         }

@@ -122,16 +122,29 @@ public record LogBatches(
 
     /** Returns up to {@code limit} batches from the one that contains {@code offset}, or from the first one after it. */
     public List<BatchLocation> from(long offset, int limit) {
+        return from(offset, limit, Long.MAX_VALUE);
+    }
+
+    /** Like {@link #from(long, int)}, but stops at the end of an entry once the batches after the first have more than {@code enoughBytes}. */
+    public List<BatchLocation> from(long offset, int limit, long enoughBytes) {
         if (Math.max(offset, index.localOffset()) >= info.endOffset() || limit < 1) {
             return List.of();
         }
         var found = new ArrayList<BatchLocation>(Math.min(limit, 10));
         // The first batch may have live records only below the offset. It is returned nevertheless.
         long from = Math.min(offset, compaction.removed().skipBack(offset + 1) - 1);
-        visit(
-                SearchKey.OFFSET,
-                from,
-                batch -> batch.endOffset <= offset || (found.add(batch.batch()) && found.size() < limit));
+        long[] bytes = {0};
+        visit(SearchKey.OFFSET, from, batch -> {
+            if (batch.endOffset <= offset) {
+                return true;
+            }
+            if (bytes[0] > enoughBytes && batch.lsn != found.getLast().lsn()) {
+                return false;
+            }
+            bytes[0] += found.isEmpty() ? 0 : batch.bytes;
+            found.add(batch.batch());
+            return found.size() < limit;
+        });
         return found;
     }
 

@@ -67,7 +67,12 @@ public final class Batches {
 
     /** Returns the same batches as {@link #locate}, with what a reader needs to explain missing offsets. */
     public Optional<Span> span(long logId, long offset, int limit) {
-        return state.read(logId, log -> span(log, offset, limit));
+        return span(logId, offset, limit, Long.MAX_VALUE);
+    }
+
+    /** Like {@link #span(long, long, int)}, but leaves out the entries that a reader of {@code maxBytes} does not reach. */
+    public Optional<Span> span(long logId, long offset, int limit, long maxBytes) {
+        return state.read(logId, log -> span(log, offset, limit, Math.max(0, maxBytes)));
     }
 
     /** Returns the span of a log without any batches. Also finds a deleted log that can still be brought back. */
@@ -77,12 +82,13 @@ public final class Batches {
 
     /** Like {@link #span}, but also finds a deleted log that can still be brought back. */
     public Optional<Span> keptSpan(long logId, long offset, int limit) {
-        return state.read(logId, state.byId::recoverable, log -> span(log, offset, limit));
+        return state.read(logId, state.byId::recoverable, log -> span(log, offset, limit, Long.MAX_VALUE));
     }
 
-    private Span span(LogBatches log, long offset, int limit) {
+    private Span span(LogBatches log, long offset, int limit, long maxBytes) {
         Rewinds current = state.rewinds();
-        return new Span(current.visible(log.info()), current.visible(log.from(offset, limit)), log.compaction());
+        return new Span(
+                current.visible(log.info()), current.visible(log.from(offset, limit, maxBytes)), log.compaction());
     }
 
     /**

@@ -146,6 +146,31 @@ class IndexMaintenanceTest {
     }
 
     @Test
+    void aSpanEndsWithTheEntryInWhichItHasEnoughBytes() throws Exception {
+        var filed = new IndexWithFiles(8);
+        filed.apply(new Command.Create(0, "a"));
+        var batch = new AppendItem(1, 0, 0, 0, 1, 0, ByteBuffer.allocate(10));
+        for (int entry = 0; entry < 10; entry++) {
+            filed.apply(new Command.Append(0, List.of(batch, batch, batch)));
+            filed.maintain();
+        }
+
+        for (int offset = 0; offset < 30; offset++) {
+            for (int maxBytes : List.of(0, 9, 10, 35, 100)) {
+                // The first batch may have no live record, so it does not count. The one that exceeds the limit is
+                // included.
+                int last = Math.min(29, offset + maxBytes / 10 + 1);
+                assertThat(filed.state
+                                .batches()
+                                .span(1, offset, 100, maxBytes)
+                                .orElseThrow()
+                                .batches())
+                        .isEqualTo(filed.state.batches().locate(1, offset, last / 3 * 3 + 3 - offset));
+            }
+        }
+    }
+
+    @Test
     @Tag("full")
     void filesWithThreeLevelsAnswerAsTheHeapDoes() throws Exception {
         start(40, 20_000);
