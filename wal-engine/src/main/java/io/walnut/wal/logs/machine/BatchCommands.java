@@ -201,23 +201,33 @@ final class BatchCommands {
      * Returns the result of an all-or-none append if one of its items is refused, otherwise null. Duplicates are not refused.
      */
     private @Nullable Result refuseAll(List<AppendItem> items, Map<Long, AppendOutcome> byKeys) {
-        var outcomes = new ArrayList<AppendOutcome>(items.size());
-        var seen = new HashSet<Long>();
+        var seen = HashSet.<Long>newHashSet(items.size());
         boolean refused = false;
         for (AppendItem item : items) {
             if (!seen.add(item.logId())) {
                 return LogStateMachine.rejected(
                         Reason.MALFORMED, "all-or-none append: log id " + item.logId() + " occurs twice");
             }
-            LogState log = byId.get(item.logId());
-            NotAppended stale = transactions.refuse(item);
-            AppendOutcome known = log == null
-                    ? noLog(item)
-                    : stale != null ? stale : byKeys.getOrDefault(log.id, log.check(item, state.version()));
-            refused |= known instanceof NotAppended;
-            outcomes.add(known != null || log == null ? known : log.abandoned());
+            refused |= check(item, byKeys) instanceof NotAppended;
         }
-        return refused ? new Result.Appends(outcomes) : null;
+        if (!refused) {
+            return null;
+        }
+        return new Result.Appends(items.stream()
+                .map(item -> Objects.requireNonNullElseGet(
+                        check(item, byKeys),
+                        () -> Objects.requireNonNull(byId.get(item.logId())).abandoned()))
+                .toList());
+    }
+
+    /** Returns the outcome of a batch that is refused or a duplicate, or null if it may be appended. Changes nothing. */
+    private @Nullable AppendOutcome check(AppendItem item, Map<Long, AppendOutcome> byKeys) {
+        LogState log = byId.get(item.logId());
+        if (log == null) {
+            return noLog(item);
+        }
+        NotAppended stale = transactions.refuse(item);
+        return stale != null ? stale : byKeys.getOrDefault(log.id, log.check(item, state.version()));
     }
 
     private static NotAppended noLog(AppendItem item) {

@@ -2,7 +2,6 @@ package io.walnut.wal.logs.state;
 
 import io.walnut.wal.logs.check.Violations;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -75,13 +74,13 @@ public final class ProducerState {
 
     void startEpoch(int newEpoch) {
         if (nextSequence > 0) {
-            List<Ended> all = new ArrayList<>(ended);
-            all.add(new Ended(epoch, nextSequence));
-            if (all.size() > EPOCHS) {
-                all = all.subList(all.size() - EPOCHS - 1, all.size());
-                all.set(0, new Ended(all.getFirst().epoch, FORGOTTEN));
+            int kept = Math.min(ended.size(), EPOCHS);
+            Ended[] all = ended.subList(ended.size() - kept, ended.size()).toArray(new Ended[kept + 1]);
+            all[kept] = new Ended(epoch, nextSequence);
+            if (kept == EPOCHS) {
+                all[0] = new Ended(all[0].epoch, FORGOTTEN);
             }
-            ended = List.copyOf(all);
+            ended = List.of(all);
         }
         epoch = newEpoch;
         nextSequence = 0;
