@@ -41,9 +41,8 @@ public final class LogName {
         int partStart = 0;
         for (int i = 0; i <= name.length(); i++) {
             if (i == name.length() || name.charAt(i) == '/') {
-                String part = name.substring(partStart, i);
-                if (part.isEmpty() || part.equals(".") || part.equals("..")) {
-                    return Optional.of("log name '" + shown(name) + "' has the part '" + part
+                if (name.regionMatches(partStart, "..", 0, i - partStart)) { // empty, or one or two dots
+                    return Optional.of("log name '" + shown(name) + "' has the part '" + name.substring(partStart, i)
                             + "'; parts between '/' must not be empty, '.' or '..'");
                 }
                 partStart = i + 1;

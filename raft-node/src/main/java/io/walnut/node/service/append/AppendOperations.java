@@ -336,7 +336,9 @@ public final class AppendOperations {
             long bytes)
             throws ServiceException {
         List<AppendItem> items = new ArrayList<>(batches.size());
-        var copies = CopiedDeletes.find(replica, batches, wait.lookupDeadlineNanos(call));
+        var copies = uses.stream().anyMatch(use -> use.policy().compactByKey())
+                ? CopiedDeletes.find(replica, batches, wait.lookupDeadlineNanos(call))
+                : CopiedDeletes.NONE;
         long marksBytes = 0;
         for (NewBatch batch : batches) {
             items.add(item(call, batch, uses.get(items.size()), copies));

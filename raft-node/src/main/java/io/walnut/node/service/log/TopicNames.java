@@ -41,7 +41,11 @@ public final class TopicNames implements TopicView {
     /** Returns the name that {@link #resolve} turns into a series with this log: that of its topic, or else its own. */
     public String topicOrLog(String log) {
         int number = LogName.partitionNumber(log);
-        return number >= 0 && number < partitions(LogName.parent(log)) ? LogName.parent(log) : log;
+        if (number < 0) {
+            return log;
+        }
+        String topic = LogName.parent(log);
+        return number < partitions(topic) ? topic : log;
     }
 
     @Override
