@@ -43,7 +43,8 @@ class ClusterHashTest {
             for (String log : List.of("a", "b", "empty", "z")) {
                 cluster.walnut.createLog(log);
             }
-            // A member stops if one of the first entries of a term differs, so the record that is altered below comes after them.
+            // A member stops if one of the first entries of a term differs, so the record that is altered below comes
+            // after them.
             for (int i = 0; i < TermFingerprint.MAX_CHECKSUMS; i++) {
                 cluster.walnut.createLog("unused-" + i);
             }
