@@ -1,7 +1,6 @@
 package io.walnut.spring;
 
 import java.lang.reflect.Type;
-import java.time.DayOfWeek;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
@@ -24,10 +23,20 @@ record JsonCodec(JsonMapper mapper) implements WalnutCodec {
         OWN
     }
 
+    /** A mapper writes the name of a constant, its text or its number. */
+    enum Constant {
+        NAME;
+
+        @Override
+        public String toString() {
+            return "text";
+        }
+    }
+
     /** Has what the common settings of a mapper write in another way. */
     record Sample(
             String someName,
-            DayOfWeek day,
+            Constant constant,
             Instant time,
             Date oldTime,
             LocalDate date,
@@ -38,7 +47,7 @@ record JsonCodec(JsonMapper mapper) implements WalnutCodec {
     static JsonCodec of(@Nullable Choice choice, Supplier<JsonMapper> application) {
         JsonMapper own = JsonMapper.builder().findAndAddModules().build();
         JsonMapper chosen = choice == Choice.OWN ? own : application.get();
-        if (choice == null && !sample(own).equals(sample(chosen))) {
+        if (choice == null && writeDifferently(own, chosen)) {
             LOG.warn(
                     "The application's JSON settings also decide how Walnut stores values: {} instead of {}. Records that were"
                             + " stored with other settings may be misread. Set walnut.json.mapper=own to keep the stored form apart"
@@ -49,13 +58,17 @@ record JsonCodec(JsonMapper mapper) implements WalnutCodec {
         return new JsonCodec(chosen);
     }
 
+    static boolean writeDifferently(JsonMapper one, JsonMapper other) {
+        return !sample(one).equals(sample(other));
+    }
+
     /** Returns a tree, because the order of the fields and the spaces do not matter. */
     private static Object sample(JsonMapper mapper) {
         try {
             return JsonMapper.shared()
                     .readTree(mapper.writeValueAsBytes(new Sample(
                             "a",
-                            DayOfWeek.MONDAY,
+                            Constant.NAME,
                             Instant.EPOCH,
                             Date.from(Instant.EPOCH),
                             LocalDate.EPOCH,

@@ -1,0 +1,30 @@
+package io.walnut.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import tools.jackson.databind.SerializationFeature;
+import tools.jackson.databind.cfg.EnumFeature;
+import tools.jackson.databind.json.JsonMapper;
+
+class JsonCodecTest {
+    private final JsonMapper defaults = new JsonMapper();
+
+    @ParameterizedTest
+    @EnumSource(names = {"WRITE_ENUMS_USING_TO_STRING", "WRITE_ENUMS_USING_INDEX"})
+    void anotherFormOfEnumsIsNoticed(EnumFeature feature) {
+        JsonMapper changed = JsonMapper.builder()
+                .configure(feature, !feature.enabledByDefault())
+                .build();
+        assertThat(JsonCodec.writeDifferently(defaults, changed)).isTrue();
+    }
+
+    @Test
+    void indentationDoesNotMatter() {
+        JsonMapper changed =
+                JsonMapper.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
+        assertThat(JsonCodec.writeDifferently(defaults, changed)).isFalse();
+    }
+}
