@@ -206,7 +206,6 @@ final class BatchProcessor {
             if (failure == null) {
                 return;
             }
-            storeFinished();
             DeadLetterPolicy policy = Objects.requireNonNull(options.deadLetters(), "otherwise the failure is thrown");
             boolean last = attempts == policy.attempts();
             // Also after the last attempt: the handler may have failed because its program is shutting down.
@@ -235,8 +234,7 @@ final class BatchProcessor {
                         || !DeadLetterPolicy.countsAsAttempt(e)) {
                     throw e;
                 }
-                storeFinished(); // first, because the leader takes a move of the cursor for the end of a failure
-                onFailure.accept(e);
+                report(e);
                 return e instanceof Exception exception ? exception : new ExecutionException(e);
             }
             if (options.oneByOne() && Thread.currentThread().isInterrupted()) {
@@ -290,11 +288,16 @@ final class BatchProcessor {
                         || failure instanceof WorkerResults.NotJoinable)) {
             setLimit((records + 1) / 2);
         } else if (options.deadLetters() != null) {
-            onFailure.accept(failure);
+            report(failure);
         } else {
             throw failure;
         }
         return failure;
+    }
+
+    private void report(Throwable failure) throws Exception {
+        storeFinished(); // first, because the leader takes a move of the cursor for the end of a failure
+        onFailure.accept(failure);
     }
 
     private void setLimit(int records) {
