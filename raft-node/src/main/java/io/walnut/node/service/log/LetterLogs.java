@@ -76,24 +76,32 @@ public final class LetterLogs {
     /**
      * Returns the letters in the logs that the caller may describe. Reads no file.
      *
-     * @param queues the group's queues; empty for workers
+     * @param queues the group's queues. It can have workers in other logs
      */
     public Letters of(CallContext call, String group, List<QueueInfo> queues) {
-        Stream<String> named = queues.isEmpty()
-                ? replica.find(ROSTER_PREFIX + group).stream()
-                        .flatMap(roster -> catalog.attributes(roster.id()).deadLetterLogs().stream())
-                : queues.stream().map(queue -> queue.settings().deadLetterLog());
-        List<String> logs = named.distinct()
+        List<String> ofWorkers = replica.find(ROSTER_PREFIX + group).stream()
+                .flatMap(roster -> catalog.attributes(roster.id()).deadLetterLogs().stream())
+                .toList();
+        List<String> logs = Stream.concat(
+                        queues.stream().map(queue -> queue.settings().deadLetterLog()), ofWorkers.stream())
+                .distinct()
                 .filter(log -> !log.isEmpty() && call.may(ServiceOperation.DESCRIBE, log))
                 .limit(MAX_LOGS)
                 .toList();
-        long toReplay = logs.stream()
-                .flatMap(this::partitions)
+        long writtenByQueues =
+                queues.stream().mapToLong(queue -> queue.totals().deadLetters()).sum();
+        return new Letters(
+                logs,
+                toReplay(logs.stream().filter(ofWorkers::contains), group)
+                        + Math.min(
+                                writtenByQueues,
+                                toReplay(logs.stream().filter(log -> !ofWorkers.contains(log)), group)));
+    }
+
+    private long toReplay(Stream<String> names, String group) {
+        return names.flatMap(this::partitions)
                 .mapToLong(log -> toReplay(log, group))
                 .sum();
-        long written =
-                queues.stream().mapToLong(queue -> queue.totals().deadLetters()).sum();
-        return new Letters(logs, queues.isEmpty() ? toReplay : Math.min(toReplay, written));
     }
 
     private Stream<LogInfo> partitions(String name) {
