@@ -342,6 +342,7 @@ class LauncherTest {
         assertThat(runOn25(Map.of(), "server"))
                 .contains("-XX:AOTCache=", "-XX:-AOTAdapterCaching")
                 .doesNotContain("Ignoring");
+        assertThat(runOn25(Map.of("WALNUT_JAVA_OPTS", "-Xshare:off"), "server")).doesNotContain("AOTCache", "Ignoring");
 
         output(Map.of(), inLib + change);
 

@@ -62,7 +62,7 @@ final class AotCache {
                     ? optionsFor(Path.of(own))
                     : List.of("-Dwalnut.home=" + home, "-Dwalnut.node-cache=" + own);
         }
-        return home == null ? List.of() : optionsToUse(of(Path.of(home)));
+        return home == null || Boolean.getBoolean("walnut.no-cache") ? List.of() : optionsToUse(of(Path.of(home)));
     }
 
     static List<String> optionsToUse(Path cache) {
