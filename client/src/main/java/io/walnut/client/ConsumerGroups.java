@@ -123,7 +123,7 @@ public final class ConsumerGroups {
         }
     }
 
-    /** Says that a group was moved back to an offset. A creation or a restore counts as a move to 0. */
+    /** Says that a group was moved back to an offset. A creation, an undelete or a restore counts as a move to 0. */
     public record Reread(long offset, Instant time) {
         /** Returns whether the group may have processed the record of a dead letter that was written at a time. */
         public boolean mayHaveProcessed(DeadLetter letter, Instant written) {

@@ -106,6 +106,7 @@ final class LogMessages {
                 .setBytes(log.details().bytes())
                 .setWriterEpoch(log.details().writerEpoch())
                 .setCompactedRecords(log.compactedRecords())
+                .setRestoredEndOffset(log.restoredEndOffset())
                 .setArchivedEndOffset(log.archived().endOffset())
                 .setArchivedBytes(log.archived().bytes());
         if (!log.webHook().equals(WebHook.NONE)) {
@@ -120,6 +121,7 @@ final class LogMessages {
                     .setName(each.name())
                     .setOffset(state.offset())
                     .setLag(each.lag())
+                    .setToRedeliver(state.redeliveries().offsets())
                     .setMovedMs(state.movedMs());
             if (state.isLeased(nowMs)) {
                 cursor.setLeaseOwner(state.owner()).setLeaseExpiresMs(state.leaseExpiresMs());

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * Says that a group has begun to read from an offset, because it was moved back. A creation or a restore counts as a move to 0. It may since have processed the record
+ * Says that a group has begun to read from an offset, because it was moved back. A creation, an undelete or a restore counts as a move to 0. It may since have processed the record
  * of any earlier dead letter from that offset on.
  *
  * @param timeMs the stored time of the logs when that happened

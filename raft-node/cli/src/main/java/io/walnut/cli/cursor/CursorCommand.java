@@ -1,6 +1,7 @@
 package io.walnut.cli.cursor;
 
 import io.walnut.cli.log.Partitions;
+import io.walnut.cli.log.RawDetails;
 import io.walnut.cli.options.ClientCommand;
 import io.walnut.cli.options.UsageErrors;
 import io.walnut.cli.output.ExitCode;
@@ -152,8 +153,17 @@ public final class CursorCommand implements Runnable {
             }
             List<String> logs = Partitions.orLog(walnut, log);
             Partitions.requireAtMostOne(logs, "OFFSET", "move an existing group with 'walnut group seek'");
+            long cancelled = RawDetails.of(walnut, logs.getFirst()).getCursorsList().stream()
+                    .filter(before -> before.getName().equals(cursor))
+                    .mapToLong(before -> before.getToRedeliver())
+                    .sum();
             walnut.commitCursor(new CursorMove(
                     logs.getFirst(), cursor, expected == null ? -1 : expected, offset, 0, logId == null ? 0 : logId));
+            if (cancelled > 0) {
+                terminal.err()
+                        .println("walnut: this move cancels the redelivery of " + cancelled
+                                + " records; their dead letters remain");
+            }
             // Another client may have moved or removed the cursor since; the row shows an offset and the lag at that
             // offset.
             client.output.print(

@@ -65,6 +65,11 @@ final class GroupRedeliverCommand extends LetterCommand {
     }
 
     @Override
+    boolean isForced() {
+        return force;
+    }
+
+    @Override
     String advice() {
         return "add --skip to pass over such letters for good";
     }
@@ -105,7 +110,7 @@ final class GroupRedeliverCommand extends LetterCommand {
                     && rereads.getOrDefault(letter.log(), List.of()).stream()
                             .anyMatch(reread -> reread.mayHaveProcessed(letter, stored.timestamp()))) {
                 throw new BadLetterException(
-                        "the group may have processed that record since, because it has been moved back, created anew or restored, or the cluster upgraded",
+                        "the group may have processed that record since, because it has been moved back, created anew, undeleted or restored, or the cluster upgraded",
                         "if it has not, add --force to deliver such records; if it has, add --skip to pass over their letters for good");
             }
             if (count == STEP_RECORDS) {

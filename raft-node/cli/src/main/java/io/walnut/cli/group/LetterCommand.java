@@ -4,6 +4,7 @@ import com.google.common.base.Ascii;
 import com.google.common.base.Joiner;
 import io.walnut.cli.group.LetterOrigins.BadLetterException;
 import io.walnut.cli.log.Partitions;
+import io.walnut.cli.log.RawDetails;
 import io.walnut.cli.options.ClientCommand;
 import io.walnut.cli.output.BadInputException;
 import io.walnut.cli.output.Output;
@@ -122,17 +123,22 @@ abstract class LetterCommand extends ClientCommand {
     /** Returns what to do about a refused letter that has no remedy of its own, or null if the command is to skip it. */
     abstract @Nullable String advice();
 
+    /** Returns whether to use a letter that may have taken effect before. */
+    abstract boolean isForced();
+
     /** The work on one dead-letter log, or on one partition. */
     abstract class Pass {
         final Walnut walnut;
         final String name;
         private final LogDetails log;
+        private final long restoredEnd;
         private long position;
 
         Pass(Walnut walnut, LogDetails log) {
             this.walnut = walnut;
             this.log = log;
             this.name = log.log().name();
+            this.restoredEnd = RawDetails.of(walnut, name).getRestoredEndOffset();
             this.position = log.cursors().getOrDefault(CURSOR_PREFIX + group, 0L);
         }
 
@@ -168,10 +174,14 @@ abstract class LetterCommand extends ClientCommand {
                 throw new BadLetterException(
                         "it is not a dead letter, because it lacks their headers; check the name of the log");
             }
-            if (letter.group().equals(group)) {
-                add(letter, stored);
-            } else {
+            if (!letter.group().equals(group)) {
                 otherGroup = shortened(letter.group());
+            } else if (stored.offset() < restoredEnd && !isForced()) {
+                throw new BadLetterException(
+                        "it was restored from a backup, and may have been used after that backup was made",
+                        "if it was not, add --force to use such letters; if it was, add --skip to pass over them for good");
+            } else {
+                add(letter, stored);
             }
         }
 

@@ -277,6 +277,83 @@ class RedeliveryTest {
     }
 
     @Test
+    void restoredLettersNeedADecision(@TempDir Path backups) throws Exception {
+        create("restored", LogSettings.KEEP_ALL, "poison");
+        failAll("restored");
+        ports.cli("", "backup create " + backups);
+        ports.cli(redeliver("restored"));
+        try (Worker _ = worker("restored").start((_, _) -> List.of())) {
+            await(() -> group("restored").lag() == 0);
+        }
+        walnut.delete("restored.dead");
+        ports.cli("", "backup restore-log " + backups + " restored.dead --as restored.dead");
+
+        for (String command : List.of(redeliver("restored"), "group replay restored restored.dead")) {
+            assertThat(ports.run("", command).err()).contains("it was restored from a backup");
+        }
+        assertThat(group("restored").lag()).isZero();
+        assertThat(ports.cli(redeliver("restored") + " --force --dry-run")
+                        .path("to_redeliver")
+                        .asInt())
+                .isOne();
+        assertThat(ports.cli(redeliver("restored") + " --skip").path("skipped").asInt())
+                .isOne();
+
+        walnut.append("restored", record("new poison"));
+        failAll("restored");
+        assertThat(ports.cli(redeliver("restored")).path("redelivered").asInt()).isOne();
+        assertThat(ports.run("", "group rm replay/restored").err()).contains("repeats all of them");
+    }
+
+    @Test
+    void aLetterOfAnotherLogOfTheNameDoesNotReachAnUndeletedOne() throws Exception {
+        create("twice", LogSettings.KEEP_ALL, "tick");
+        long id = walnut.describe("twice").id();
+        walnut.commitCursor("twice", "twice", 1);
+        walnut.delete("twice");
+        create("twice", LogSettings.KEEP_ALL, "tick");
+        failAll("twice");
+        walnut.delete("twice");
+        ports.cli("", "log undelete twice --id " + id);
+
+        assertThat(ports.run("", redeliver("twice")).err()).contains("may have processed that record");
+        assertThat(group("twice").lag()).isZero();
+    }
+
+    @Test
+    void settingTheCursorSaysThatItCancelsRedeliveries() throws Exception {
+        create("reset", LogSettings.KEEP_ALL, "poison");
+        failAll("reset");
+        assertThat(ports.run("", "cursor set reset reset 1").err()).isEmpty();
+        ports.cli(redeliver("reset"));
+        assertThat(ports.run("", "cursor set reset reset 1").err()).contains("cancels the redelivery of 1 records");
+    }
+
+    @Test
+    void aQueueOfTheSameNameDoesNotHideTheLettersOfWorkers() {
+        create("both", LogSettings.KEEP_ALL, "poison");
+        failAll("both");
+        await(() -> group("both").lettersToReplay() == 1);
+        walnut.createLog("both.jobs");
+        walnut.queue("both.jobs", "both").create(QueueSettings.DEFAULTS);
+        assertThat(group("both").lettersToReplay()).isOne();
+    }
+
+    @Test
+    void aRefusedResultIsShownWhileTheWorkerWaitsForItsNextAttempt() {
+        create("large", LogSettings.KEEP_ALL, "first", "second", "third");
+        walnut.createLog("large.out", LogSettings.KEEP_ALL.withMaxRecordBytes(100));
+        List<LogAppend> tooLarge = List.of(LogAppend.to("large.out", Record.of(new byte[500])));
+        try (Worker _ = worker("large")
+                .deadLetters("large.dead", 2, Duration.ofMinutes(10))
+                .startForEach((_, record) -> record.offset() < 2 ? List.of() : tooLarge)) {
+            await(() -> walnut.cursor("large", "large").orElse(0) == 2);
+            await(() ->
+                    walnut.groups().describe("large").failures().stream().anyMatch(failure -> failure.offset() == 2));
+        }
+    }
+
+    @Test
     void aQueueThatWasMovedBackRefusesItsOlderLetters() throws Exception {
         create("again", LogSettings.KEEP_ALL, "poison");
         JobQueue queue = walnut.queue("again", "again");

@@ -14,6 +14,7 @@ import java.util.Map;
  * @param compactedRecords the number of records between the start and the end that compactions have removed
  * @param cursors sorted by name
  * @param stableOffset the offset at which readers stop
+ * @param restoredEndOffset the offset below which records may have come from a backup
  */
 public record LogDescription(
         LogDetails details,
@@ -22,7 +23,8 @@ public record LogDescription(
         List<CursorLag> cursors,
         long stableOffset,
         Extents archived,
-        WebHook webHook) {
+        WebHook webHook,
+        long restoredEndOffset) {
     public Map<Setting, Long> settings() {
         return SettingValues.of(details.settings(), policy);
     }

@@ -378,7 +378,8 @@ public final class LogOperations {
                 cursors,
                 replica.stableOffset(log),
                 replica.archived(log.id()),
-                WebHook.in(replica.logs().attributes(log.id())));
+                WebHook.in(replica.logs().attributes(log.id())),
+                replica.logs().restoredEndOffset(log.id()));
     }
 
     private LogDescription descriptionAfterChange(String name) throws ServiceException {

@@ -48,8 +48,13 @@ final class CursorCommands {
         });
         for (LogState log : logs) {
             byId.beforeChange(log);
-            log.cursors().keySet().forEach(cursor -> reread(log, cursor, 0));
+            rereadAll(log);
         }
+    }
+
+    /** Notes that no earlier dead letter proves that a cursor or queue of this log has failed to process its record. */
+    void rereadAll(LogState log) {
+        log.cursors().keySet().forEach(cursor -> reread(log, cursor, 0));
     }
 
     /** Notes that a cursor or queue may have read the records from an offset on again. */

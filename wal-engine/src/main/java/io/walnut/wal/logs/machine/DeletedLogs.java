@@ -143,6 +143,7 @@ public final class DeletedLogs {
                     all.forEach(log -> log.setDeletion(null));
                     Map<Setting, Long> changes = undelete.changes();
                     all.forEach(log -> log.configure(changes));
+                    all.forEach(state.cursors::rereadAll); // a letter may name another log that had this name
                     if (deletion.partitions() > 0) {
                         all.getFirst().setTopic(all.getFirst().topic().withSettings(changes));
                     }

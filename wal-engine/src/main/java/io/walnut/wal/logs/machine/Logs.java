@@ -130,6 +130,12 @@ public final class Logs implements LogSeries.Logs {
         return log != null && !log.originalName().isEmpty();
     }
 
+    /** Returns the offset below which the records of a log may have come from a backup; 0 if none has. */
+    public long restoredEndOffset(long logId) {
+        LogState log = state.byId.get(logId);
+        return log == null || log.keyScopes().isEmpty() ? 0 : log.returnOffset(); // only a restore adds a scope
+    }
+
     /** Returns the boundaries of a partition; none if the log does not exist. */
     public Boundaries boundaries(long logId) {
         LogState log = state.byId.get(logId);

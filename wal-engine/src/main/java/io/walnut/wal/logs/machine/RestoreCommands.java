@@ -109,7 +109,7 @@ record RestoreCommands(LogStateMachine state) {
                         if (state.version() >= StateVersion.RETURNED_LOCKS) {
                             QueueCommands.excuseLocks(log);
                         }
-                        log.cursors().keySet().forEach(name -> state.cursors.reread(log, name, 0));
+                        state.cursors.rereadAll(log);
                         log.setKeyScopes(Stream.concat(log.keyScopes().stream(), Stream.of(logs.getFirst().id))
                                 .toList());
                     }
