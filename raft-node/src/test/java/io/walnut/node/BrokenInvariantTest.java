@@ -23,9 +23,11 @@ class BrokenInvariantTest {
             cluster.append("a", 0, 10);
             assertThat(members.metric(1, METRIC)).hasValue(0);
 
-            Field nextLogId = LogStateMachine.class.getDeclaredField("nextLogId");
+            Field catalog = LogStateMachine.class.getDeclaredField("catalog");
+            Field nextLogId = catalog.getType().getDeclaredField("nextLogId");
+            catalog.setAccessible(true);
             nextLogId.setAccessible(true);
-            nextLogId.setLong(cluster.member(1).logs().pages().state(), 1);
+            nextLogId.setLong(catalog.get(cluster.member(1).logs().pages().state()), 1);
             cluster.append("a", 1, 10);
             cluster.append("a", 2, 10);
 

@@ -150,6 +150,18 @@ class ArchitectureTest {
             .whereLayer("command and index")
             .mayOnlyBeAccessedByLayers("machine", "image", "state");
 
+    /** The classes that are named here work on a state from outside. */
+    @ArchTest
+    static final ArchRule noPartOfTheStateGetsTheWholeMachine = noClasses()
+            .that()
+            .resideInAPackage("..logs.machine")
+            .and()
+            .haveNameNotMatching(".*\\.(LogStateMachine|ExtentReader|HeapLimit|IdleProducers|IndexMaintenance|IndexPage"
+                    + "|LargestLogs|LogExport|PagePlanner|StateCheck)(\\$.*)?")
+            .should()
+            .dependOnClassesThat()
+            .haveSimpleName("LogStateMachine");
+
     @ArchTest
     static final ArchRule commandsAndTheIndexAreIndependent =
             slices().matching("..logs.(command|index)").should().notDependOnEachOther();

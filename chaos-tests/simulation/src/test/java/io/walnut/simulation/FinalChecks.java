@@ -36,7 +36,8 @@ final class FinalChecks {
             "TierLeader.others",
             "KeyIndex.tailLocks",
             "LogCatalog.attributeLocks",
-            "LogStateMachine.listeners",
+            "Listeners.all",
+            "Schedules.all",
             "LogsState.listeners",
             "StateUpgrade.supportSettings",
             // Caches with a limit.

@@ -86,7 +86,10 @@ final class PackSweeper {
             return false; // the listing may show a copy of the cluster
         }
         if (!retired.hasNext() && round.isAfter(sweptMs, config.pause(SWEEP_INTERVALS))) {
-            if (index().needsSweep(round.nowMs(), config.deleteDelay().toMillis()) && isOnlyUser(round)) {
+            long delayMs = config.deleteDelay().toMillis();
+            if ((index().needsSweep(round.nowMs(), delayMs)
+                            || member.state().deletedLogs().needsSweep(round.nowMs(), delayMs))
+                    && isOnlyUser(round)) {
                 sweep();
             }
             sweptMs = round.nowMs();

@@ -1,5 +1,6 @@
 package io.walnut.simulation.model;
 
+import com.google.common.collect.Sets;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.LogStateMachine;
@@ -13,6 +14,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * Lists every field of a state by its path. A field is compared unless it is named here with a reason, so a restore cannot forget one that is
@@ -27,31 +29,26 @@ public final class StateFields {
             "LogState.heapPlace",
             "OffsetRanges.*",
             "RecentKeyWrites.ring",
-            "LogStateMachine.byName",
+            "Catalog.byName",
             "LogStateMachine.images",
             "LogStateMachine.byId",
-            "LogStateMachine.needed",
-            "LogStateMachine.batchesInHeap",
-            "LogStateMachine.files",
-            "LogStateMachine.heapLimit",
-            "LogStateMachine.wakeMaintenance",
-            "LogStateMachine.withRemovals",
+            "LogStateMachine.index",
             "LogStateMachine.lacksLayers",
             "LogStateMachine.listeners",
             "LogStateMachine.violations",
-            "LogStateMachine.nextLsn",
-            "LogStateMachine.begunLsn",
-            "LogStateMachine.catalogVersion",
-            "LogStateMachine.otherCatalogChanges",
-            "LogStateMachine.creations",
+            "Applied.nextLsn",
+            "Applied.begunLsn",
+            "Catalog.catalogVersion",
+            "Catalog.otherCatalogChanges",
+            "Catalog.creations",
             "ReturnedLogs.unrecordedUpToMs",
             "ReturnedLogs.unrecordedEnds",
             "BatchCommands.unpacked",
             "TopicGuess.*",
+            "Schedules.*",
             "DueLogs.*",
             "LogsById.*",
             "NeededLsns.*",
-            "BatchCommands.batchesInHeap",
             "AccessTable.version",
             "DeletedLogs.byName",
             "DeletedLogs.logs",
@@ -82,12 +79,16 @@ public final class StateFields {
     private final Map<String, String> fields = new TreeMap<>();
     private final Set<String> ignored = new HashSet<>(LOCAL);
 
+    /** The parts of a state refer to each other, but each is listed once. */
+    private final Set<Object> parts = Sets.newIdentityHashSet();
+
     private StateFields(Set<String> alsoIgnored) {
         ignored.addAll(alsoIgnored);
     }
 
     public static Map<String, String> ofCluster(LogStateMachine state) {
         var all = new StateFields(NOT_IN_A_CLUSTER);
+        Stream.of(LogStateMachine.class.getDeclaredFields()).forEach(field -> all.parts.add(read(field, state)));
         all.addFields("state", state);
         logs(state).storedInOrder(0).forEachRemaining(log -> {
             all.addFields("log " + log.id, withExtras(log));
@@ -125,6 +126,9 @@ public final class StateFields {
         for (Class<?> type = owner.getClass(); type.getName().startsWith("io.walnut."); type = type.getSuperclass()) {
             for (Field field : type.getDeclaredFields()) {
                 if (!Modifier.isStatic(field.getModifiers())
+                        && (owner instanceof LogStateMachine
+                                || field.getType().isPrimitive()
+                                || !parts.contains(read(field, owner)))
                         && !ignored.contains(type.getSimpleName() + ".*")
                         && !ignored.contains(type.getSimpleName() + "." + field.getName())) {
                     add(path + "." + field.getName(), read(field, owner));
@@ -136,7 +140,6 @@ public final class StateFields {
     private void add(String path, Object value) {
         switch (value) {
             case null -> {}
-            case LogStateMachine _ -> {}
             case OffsetRanges ranges -> fields.put(path, ranges.toString());
             case Map<?, ?> map -> map.forEach((key, each) -> add(path + "[" + key + "]", each));
             case Set<?> set ->

@@ -40,23 +40,25 @@ import java.util.stream.Stream;
  */
 public final class ArchiveIndex {
     final PackTable table = new PackTable();
-    final DueLogs due;
-    final DueLogs pagingDue;
     final ArchivePages pages;
-    private final LogStateMachine state;
+    private final StateClock clock;
+    private final Catalog catalog;
+    private final Schedules schedules;
+    private final IndexState index;
 
-    ArchiveIndex(LogStateMachine state) {
-        this.state = state;
-        this.due = new DueLogs(state.byId);
-        this.pagingDue = new DueLogs(state.byId);
-        this.pages = new ArchivePages(state, table);
+    ArchiveIndex(Applied applied, StateClock clock, Catalog catalog, Schedules schedules, IndexState index) {
+        this.clock = clock;
+        this.catalog = catalog;
+        this.schedules = schedules;
+        this.index = index;
+        this.pages = new ArchivePages(applied, clock, catalog, index, table);
     }
 
     // ---- for the applying thread
 
     Result apply(Command.Archive archive) {
         if (archive.pack().id().compareTo(table.barred()) <= 0) {
-            return LogStateMachine.rejected(
+            return Results.rejected(
                     Result.Reason.MALFORMED,
                     "the pack " + archive.pack().name() + " is barred, and may have been deleted");
         }
@@ -65,7 +67,7 @@ public final class ArchiveIndex {
         table.add(archive.pack());
         changes.put(archive.pack().id(), (long) -archive.pack().bytes());
         for (Extent extent : archive.extents()) {
-            LogState log = state.byId.recoverableForChange(extent.logId());
+            LogState log = catalog.byId.recoverableForChange(extent.logId());
             if (log != null
                     && log.accepts(extent)
                     && (!log.deleted || extent.toOffset() <= log.archived().endOffset())) {
@@ -76,7 +78,7 @@ public final class ArchiveIndex {
                         start,
                         Long.MAX_VALUE,
                         changes);
-                state.afterRemoval(log, log.archive(extent, state::dropped));
+                index.afterRemoval(log, log.archive(extent, index::dropped));
             }
         }
         changes.forEach(table::addLiveBytes);
@@ -141,7 +143,7 @@ public final class ArchiveIndex {
 
     /** Returns whether a {@link Command.SweepPacks} with these values would change a pack or a deleted log. */
     public boolean needsSweep(long nowMs, long delayMs) {
-        return table.needsSweep(nowMs, delayMs) || state.deletedLogs().needsSweep(nowMs, delayMs);
+        return table.needsSweep(nowMs, delayMs);
     }
 
     /** Returns the highest pack id that a command has used or barred. No pack with an id up to this one can be added. */
@@ -168,19 +170,19 @@ public final class ArchiveIndex {
 
     /** Returns the archived part of a log; none if the log does not exist. */
     public Extents extents(long logId) {
-        LogState log = state.byId.get(logId);
+        LogState log = catalog.byId.get(logId);
         return log == null ? Extents.NONE : log.archived();
     }
 
     /** Like {@link #extents}, but also for a log whose deletion can be undone. */
     public Extents keptExtents(long logId) {
-        LogState log = state.byId.recoverable(logId);
+        LogState log = catalog.byId.recoverable(logId);
         return log == null ? Extents.NONE : log.archived();
     }
 
     /** Calls {@code action} for each range whose extents are in one of these pages. Scans all logs. */
     public void eachInPages(Set<Long> numbers, BiConsumer<LogInfo, PagedExtents> action) {
-        state.byId.inOrder().forEachRemaining(log -> {
+        catalog.byId.inOrder().forEachRemaining(log -> {
             for (ArchivedRange range : log.archived().list()) {
                 if (range instanceof PagedExtents paged && numbers.contains(paged.page())) {
                     action.accept(log.info(), paged);
@@ -191,17 +193,17 @@ public final class ArchiveIndex {
 
     /** Converts the stored time of an archived batch to the time that users see. */
     public BatchLocation visible(BatchLocation stored) {
-        return state.rewinds().visible(stored);
+        return clock.rewinds().visible(stored);
     }
 
     /** Returns the lowest stored time that users see as this time or a later one. */
     public long storedTime(long visibleMs) {
-        return state.storedTime(visibleMs);
+        return clock.storedTime(visibleMs);
     }
 
     /** Returns a time that no record of these batches exceeds. */
     public long highestRecordTime(BatchSummary batches) {
-        return RecordTimeSearch.highestMs(batches, state.rewinds());
+        return RecordTimeSearch.highestMs(batches, clock.rewinds());
     }
 
     // ---- what is due
@@ -219,9 +221,9 @@ public final class ArchiveIndex {
 
     /** Returns the logs that have batches to archive at a time. */
     public List<Backlog> backlogs(long nowMs) {
-        Rewinds times = state.rewinds();
+        Rewinds times = clock.rewinds();
         List<Backlog> found = new ArrayList<>();
-        for (long id : due.search(nowMs, times, log -> log.archiveDueMs(times))) {
+        for (long id : schedules.archiving.search(nowMs, times, log -> log.archiveDueMs(times))) {
             readIfIntact(
                             id,
                             log -> new Backlog(
@@ -234,7 +236,7 @@ public final class ArchiveIndex {
 
     /** Assumes that all records have the same size, because the exact figure would need every batch in each round. */
     private long dueBytes(LogBatches log, long nowMs) {
-        LogPolicy policy = state.logs().policy(log.info().id());
+        LogPolicy policy = catalog.policy(log.info().id());
         long from = log.index().localOffset();
         long bytes = log.localBytes();
         double perOffset = (double) Math.max(1, bytes) / Math.max(1, log.info().endOffset() - from);
@@ -250,7 +252,7 @@ public final class ArchiveIndex {
     /** Returns the batches of a log that are due, up to the one that reaches a limit. Empty if none is due. */
     public Optional<LocalBatches> dueBatches(
             long logId, long nowMs, long maxBytes, int maxBatches, Uploading uploading) {
-        LogPolicy policy = state.logs().policy(logId);
+        LogPolicy policy = catalog.policy(logId);
         long cutoffMs = cutoffMs(policy, nowMs);
         return readIfIntact(logId, log -> {
                     long excess = policy.keepLocalBytes() > 0
@@ -287,8 +289,8 @@ public final class ArchiveIndex {
     /** Returns the first extents of which retention may remove a part at a time. */
     public List<ExpiringExtent> expiringExtents(long nowMs) {
         List<ExpiringExtent> found = new ArrayList<>();
-        state.byId.inOrder().forEachRemaining(log -> {
-            if (!log.archived().isEmpty() && log.retentionDueMs(state.rewinds()) <= nowMs) {
+        catalog.byId.inOrder().forEachRemaining(log -> {
+            if (!log.archived().isEmpty() && log.retentionDueMs(clock.rewinds()) <= nowMs) {
                 readIfIntact(log.id, batches -> expiring(batches, nowMs))
                         .flatMap(Function.identity())
                         .ifPresent(found::add);
@@ -299,13 +301,13 @@ public final class ArchiveIndex {
 
     /** Returns the logs that have too many extents in the heap, or for which there is a {@link #firstToSplit}. */
     List<Long> dueForPaging(long nowMs, Predicate<Extents> hasTooMany) {
-        return pagingDue.search(
-                nowMs, state.rewinds(), log -> hasTooMany.test(log.archived()) ? Long.MIN_VALUE : splitDueMs(log));
+        return schedules.paging.search(
+                nowMs, clock.rewinds(), log -> hasTooMany.test(log.archived()) ? Long.MIN_VALUE : splitDueMs(log));
     }
 
     /** Returns the first range of a log if that range is paged, and either a trim has reached it or retention may reach it. */
     Optional<ExpiringExtent> firstToSplit(long logId, long nowMs) {
-        LogState log = state.byId.get(logId);
+        LogState log = catalog.byId.get(logId);
         return log == null || splitDueMs(log) > nowMs
                 ? Optional.empty()
                 : readIfIntact(logId, batches -> expiring(batches, nowMs)).flatMap(Function.identity());
@@ -316,13 +318,13 @@ public final class ArchiveIndex {
         if (archived.isEmpty() || !(archived.list().getFirst() instanceof PagedExtents first)) {
             return DueLogs.NEVER;
         }
-        return first.fromOffset() < archived.startOffset() ? Long.MIN_VALUE : log.retentionDueMs(state.rewinds());
+        return first.fromOffset() < archived.startOffset() ? Long.MIN_VALUE : log.retentionDueMs(clock.rewinds());
     }
 
     private Optional<ExpiringExtent> expiring(LogBatches log, long nowMs) {
         long maxBytes = log.settings().maxBytes();
         long bytes = log.archived().storedBytes() + log.stableLocalBytes();
-        long cutoffMs = LogStateMachine.cutoffMs(log.settings(), nowMs, state.rewinds());
+        long cutoffMs = Retention.cutoffMs(log.settings(), nowMs, clock.rewinds());
         return log.archived().list().stream()
                 .findFirst()
                 .map(first -> new ExpiringExtent(
@@ -335,7 +337,7 @@ public final class ArchiveIndex {
 
     private <T> Optional<T> readIfIntact(long logId, Function<LogBatches, T> query) {
         try {
-            return state.read(logId, query);
+            return index.read(logId, query);
         } catch (UncheckedIOException e) {
             return Optional.empty(); // the maintenance reports the file, and the other logs go on
         }

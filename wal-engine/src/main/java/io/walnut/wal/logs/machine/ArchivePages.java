@@ -34,7 +34,10 @@ final class ArchivePages {
         }
     }
 
-    private final LogStateMachine state;
+    private final Applied applied;
+    private final StateClock clock;
+    private final Catalog catalog;
+    private final IndexState index;
     private final PackTable packs;
 
     /** Guarded by this. */
@@ -46,8 +49,11 @@ final class ArchivePages {
     /** The id of the internal log, or 0. */
     volatile long logId;
 
-    ArchivePages(LogStateMachine state, PackTable packs) {
-        this.state = state;
+    ArchivePages(Applied applied, StateClock clock, Catalog catalog, IndexState index, PackTable packs) {
+        this.applied = applied;
+        this.clock = clock;
+        this.catalog = catalog;
+        this.index = index;
         this.packs = packs;
     }
 
@@ -55,7 +61,7 @@ final class ArchivePages {
         // Create the internal log even if every change is skipped, as in a restore that lacks a pack, because later
         // logs must get the same ids either way.
         if (logId == 0) {
-            logId = state.createInternalLog(LogName.ARCHIVE_PAGES);
+            logId = catalog.createInternalLog(LogName.ARCHIVE_PAGES);
         }
         List<ArchivedRange> replaced = new ArrayList<>();
         for (int slot = 0; slot < command.changes().size(); slot++) {
@@ -70,7 +76,7 @@ final class ArchivePages {
 
     private List<ArchivedRange> write(long lsn, int slot, PageChange.Write write) {
         PagedExtents paged = write.extents();
-        LogState log = state.byId.forChange(paged.logId());
+        LogState log = catalog.byId.forChange(paged.logId());
         if (log == null || paged.fromOffset() < log.startOffset()) {
             return List.of();
         }
@@ -81,7 +87,7 @@ final class ArchivePages {
                 || ArchivedRange.fingerprint(old) != write.fingerprint()) {
             return List.of();
         }
-        log.replaceArchived(List.of(paged.inPage(state.appendInternal(pagesLog(), lsn, slot, write.batch()))));
+        log.replaceArchived(List.of(paged.inPage(appendInternal(pagesLog(), lsn, slot, write.batch()))));
         return old;
     }
 
@@ -89,7 +95,7 @@ final class ArchivePages {
         PagedExtents whole = split.whole();
         long start = Long.MAX_VALUE;
         if (!takeDropped(whole)) {
-            LogState log = state.byId.recoverableForChange(whole.logId());
+            LogState log = catalog.byId.recoverableForChange(whole.logId());
             if (log == null
                     || !log.archived()
                             .overlapping(whole.fromOffset(), whole.toOffset())
@@ -131,14 +137,14 @@ final class ArchivePages {
                 .forEach(page -> unused.add(page, page + 1));
         if (unused.size() > 0) {
             LogState pages = pagesLog();
-            state.afterRemoval(pages, pages.compact(Compaction.NONE.withRemoved(unused.build()), state::dropped));
-            state.afterRemoval(
-                    pages, pages.trim(pages.compaction().removed().skip(pages.startOffset()), state::dropped));
+            index.afterRemoval(pages, pages.compact(Compaction.NONE.withRemoved(unused.build()), index::dropped));
+            index.afterRemoval(
+                    pages, pages.trim(pages.compaction().removed().skip(pages.startOffset()), index::dropped));
         }
     }
 
     private boolean isUsed(PagedExtents old) {
-        LogState log = state.byId.stored(old.logId());
+        LogState log = catalog.byId.stored(old.logId());
         return hasDropped(old.page())
                 || (log != null
                         && log.archived().list().stream()
@@ -146,7 +152,7 @@ final class ArchivePages {
     }
 
     private LogState pagesLog() {
-        return Objects.requireNonNull(state.byId.forChange(logId));
+        return Objects.requireNonNull(catalog.byId.forChange(logId));
     }
 
     // ---- dropped extents
@@ -176,5 +182,14 @@ final class ArchivePages {
 
     long heapBytes() {
         return 220L * droppedCount;
+    }
+
+    /** Appends a batch without a producer to an internal log, and returns its offset. */
+    private long appendInternal(LogState log, long lsn, int slot, Command.AppendItem item) {
+        long offset = log.endOffset();
+        var _ = log.append(lsn, slot, item, clock.lastTimestampMs(), applied.version());
+        index.batchesInHeap.incrementAndGet();
+        index.needed.update(log);
+        return offset;
     }
 }

@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.QueueInfo;
@@ -10,15 +11,24 @@ import io.walnut.wal.logs.archive.BatchSummary;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.LogsById;
 import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.stream.LongStream;
 
 /** Finds out how far cursors are behind the ends of their logs. Reads index files, but no records. Thread-safe. */
 public final class Backlogs {
-    private final LogStateMachine state;
+    private final StateClock clock;
+    private final LogsById byId;
+    private final Supplier<HeapUsage> heapUsage;
+    private final ArchiveIndex archive;
+    private final Logs logs;
+    private final Batches batches;
+    private final Retention retention;
+    private final Queues queues;
 
     /**
      * The records of a log from an offset on, without those that were trimmed, compacted or aborted.
@@ -35,42 +45,57 @@ public final class Backlogs {
         }
     }
 
-    Backlogs(LogStateMachine state) {
-        this.state = state;
+    Backlogs(
+            StateClock clock,
+            LogsById byId,
+            Supplier<HeapUsage> heapUsage,
+            ArchiveIndex archive,
+            Logs logs,
+            Batches batches,
+            Retention retention,
+            Queues queues) {
+        this.clock = clock;
+        this.byId = byId;
+        this.heapUsage = heapUsage;
+        this.archive = archive;
+        this.logs = logs;
+        this.batches = batches;
+        this.retention = retention;
+        this.queues = queues;
     }
 
     /** Returns the ids of the logs that may have cursors. Holds no lock between two of them. */
     public LongStream logsWithCursors() {
-        if (state.heapUsage().cursors().count() == 0) {
+        if (heapUsage.get().cursors().count() == 0) {
             return LongStream.empty();
         }
-        return state.byId.pages().stream()
+        return byId.pages().stream()
                 .sorted()
-                .flatMap(page -> state.byId.inPage(page).stream())
+                .flatMap(page -> byId.inPage(page).stream())
                 .filter(LogState::hasExtras)
                 .mapToLong(log -> log.id);
     }
 
     /** Returns the cursors of a log; none if it does not exist. */
     public Map<String, CursorState> cursors(long logId) {
-        LogState log = state.byId.get(logId);
+        LogState log = byId.get(logId);
         return log == null ? Map.of() : log.cursors();
     }
 
     /** Returns where and when a cursor or queue has begun to read, with the times that readers see. */
     public List<Reread> rereads(long logId, String cursor) {
-        LogState log = state.byId.get(logId);
+        LogState log = byId.get(logId);
         if (log == null || !log.hasExtras()) {
             return List.of();
         }
         return log.withCursors(cursors -> cursors.rereads().getOrDefault(cursor, List.of())).stream()
-                .map(stored -> new Reread(stored.offset(), state.rewinds().visible(stored.timeMs())))
+                .map(stored -> new Reread(stored.offset(), clock.rewinds().visible(stored.timeMs())))
                 .toList();
     }
 
     /** Returns the state of a queue, or empty if the cursor is not a queue. */
     public Optional<QueueInfo> queue(long logId, String cursor, long nowMs) {
-        return state.queues().info(logId, cursor, nowMs);
+        return queues.info(logId, cursor, nowMs);
     }
 
     /**
@@ -85,7 +110,7 @@ public final class Backlogs {
         long jobs = 0;
         long sinceMs = Long.MAX_VALUE;
         long firstOffset = Long.MAX_VALUE;
-        for (JobRange range : state.queues().unfinished(log.id(), name)) {
+        for (JobRange range : queues.unfinished(log.id(), name)) {
             boolean waits = range.status() == JobRange.Status.SCHEDULED
                     || (range.status() == JobRange.Status.RELEASED && range.attempts() > 0 && range.dueMs() > 0);
             if (!waits) {
@@ -111,7 +136,7 @@ public final class Backlogs {
     /** Counts the records from an offset on that were appended at or after a time. */
     private long recordsSince(LogInfo log, long timeMs, long fromOffset) {
         try {
-            long offset = state.batches().offsetAt(log.id(), timeMs).orElse(log.endOffset());
+            long offset = batches.offsetAt(log.id(), timeMs).orElse(log.endOffset());
             return from(log, Math.max(fromOffset, offset)).records();
         } catch (UncheckedIOException e) {
             return 0; // as in appendedMs, prefer a lag that is too high
@@ -123,19 +148,19 @@ public final class Backlogs {
         if (!queue.settings().keepsUnfinished()) {
             return 0;
         }
-        long expired = state.retention().expiredOffset(log.id(), nowMs);
+        long expired = retention.expiredOffset(log.id(), nowMs);
         return Math.max(
                 0, from(log, queue.offset()).records() - from(log, expired).records());
     }
 
     /** Returns the log with that id, if it exists. */
     public Optional<LogInfo> log(long logId) {
-        return state.logs().describe(logId);
+        return logs.describe(logId);
     }
 
     /** Returns the backlog from an offset up to the end that {@code log} shows. */
     public Unread from(LogInfo log, long offset) {
-        LogState stored = state.byId.get(log.id());
+        LogState stored = byId.get(log.id());
         if (stored == null || offset >= log.endOffset()) {
             return Unread.NONE;
         }
@@ -168,13 +193,13 @@ public final class Backlogs {
 
     private long appendedMs(LogInfo log, long offset) {
         try {
-            List<BatchLocation> batches = state.batches().locate(log.id(), offset, 1);
+            List<BatchLocation> found = batches.locate(log.id(), offset, 1);
             // Afterwards, because the batch may be archived at any moment.
-            List<ArchivedRange> archived = state.archive().extents(log.id()).from(offset);
+            List<ArchivedRange> archived = archive.extents(log.id()).from(offset);
             if (!archived.isEmpty()) {
                 return estimateMs(archived.getFirst().batches(), offset);
             }
-            return batches.isEmpty() ? log.lastAppendMs() : batches.getFirst().timestampMs();
+            return found.isEmpty() ? log.lastAppendMs() : found.getFirst().timestampMs();
         } catch (UncheckedIOException e) {
             // The maintenance reports the file. Until it is repaired, a lag that is too high is better than a hidden
             // one.
@@ -186,6 +211,6 @@ public final class Backlogs {
     private long estimateMs(BatchSummary batches, long offset) {
         double share = (double) Math.max(0, offset - batches.fromOffset())
                 / Math.max(1, batches.toOffset() - 1 - batches.fromOffset());
-        return state.rewinds().visible(batches.firstMs() + Math.round(share * (batches.lastMs() - batches.firstMs())));
+        return clock.rewinds().visible(batches.firstMs() + Math.round(share * (batches.lastMs() - batches.firstMs())));
     }
 }

@@ -16,7 +16,7 @@ public final class BackupMarks {
     Result apply(long lsn, BackupMark mark) {
         boolean begun = mark.fingerprint() == BackupMark.BEGUN;
         if (mark.index() < 0 || mark.index() >= lsn) {
-            return LogStateMachine.rejected(
+            return Results.rejected(
                     Reason.MALFORMED, "the backup ends at index " + mark.index() + ", but the cluster is at " + lsn);
         }
         if (!begun

@@ -15,7 +15,6 @@ import io.walnut.wal.logs.command.Command.ResolveProducer;
 import io.walnut.wal.logs.command.Command.Transaction;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
-import io.walnut.wal.logs.state.NeededLsns;
 import io.walnut.wal.logs.state.ProducerState;
 import io.walnut.wal.logs.state.Producers;
 import java.util.ArrayDeque;
@@ -27,7 +26,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -40,28 +38,35 @@ final class BatchCommands {
 
     private final int mostUnpacked = Threshold.UNPACKED_LOGS.or(MOST_UNPACKED);
 
-    private final LogStateMachine state;
+    private final Applied applied;
     private final LogsById byId;
-    private final NeededLsns needed;
-    private final CursorCommands cursors;
-    private final TransactionTable transactions;
-    private final KeyState keys;
-    private final AtomicLong batchesInHeap;
+    private final IndexState index;
+    private final TransactionTable transactionTable;
+    private final KeyState keyState;
+    private final CursorCommands cursorCommands;
+    private final QueueCommands queueCommands;
+    private final TopicCommands topicCommands;
+    private final TopicCursors topicCursors;
 
     BatchCommands(
-            LogStateMachine state,
-            NeededLsns needed,
-            CursorCommands cursors,
-            TransactionTable transactions,
-            KeyState keys,
-            AtomicLong batchesInHeap) {
-        this.keys = keys;
-        this.transactions = transactions;
-        this.batchesInHeap = batchesInHeap;
-        this.state = state;
-        this.byId = state.byId;
-        this.needed = needed;
-        this.cursors = cursors;
+            Applied applied,
+            LogsById byId,
+            IndexState index,
+            TransactionTable transactionTable,
+            KeyState keyState,
+            CursorCommands cursorCommands,
+            QueueCommands queueCommands,
+            TopicCommands topicCommands,
+            TopicCursors topicCursors) {
+        this.applied = applied;
+        this.byId = byId;
+        this.index = index;
+        this.transactionTable = transactionTable;
+        this.keyState = keyState;
+        this.cursorCommands = cursorCommands;
+        this.queueCommands = queueCommands;
+        this.topicCommands = topicCommands;
+        this.topicCursors = topicCursors;
     }
 
     Result append(long lsn, Append append, long timestampMs) {
@@ -80,22 +85,22 @@ final class BatchCommands {
         }
         long repeated = transaction.items().stream().filter(this::isRepeated).count();
         if (repeated > 0 && repeated + byKeys.size() < transaction.items().size()) {
-            return LogStateMachine.rejected(
+            return Results.rejected(
                     Reason.MALFORMED,
                     repeated + " of " + transaction.items().size()
                             + " batches were appended before; expected all or none: repeat a request unchanged");
         }
         if (repeated == 0) {
             refused = transaction.settlements().isEmpty()
-                    ? cursors.move(transaction.moves(), transaction.timestampMs())
-                    : state.queues.settle(
+                    ? cursorCommands.move(transaction.moves(), transaction.timestampMs())
+                    : queueCommands.settle(
                             transaction.settlements(), !transaction.items().isEmpty(), transaction.timestampMs());
             if (refused != null) {
                 return refused;
             }
             transaction.moves().stream()
                     .filter(move -> move.offset() == Command.NO_CURSOR)
-                    .forEach(move -> state.topicCursors.removed(move.logId(), move.cursor()));
+                    .forEach(move -> topicCursors.removed(move.logId(), move.cursor()));
         }
         return append(lsn, transaction.items(), timestampMs, byKeys);
     }
@@ -118,7 +123,7 @@ final class BatchCommands {
         Map<Long, AppendOutcome> outcomes = new HashMap<>();
         for (AppendItem item : items) {
             LogState log = byId.get(item.logId());
-            AppendOutcome outcome = log == null ? null : keys.check(log, item, timestampMs);
+            AppendOutcome outcome = log == null ? null : keyState.check(log, item, timestampMs);
             if (outcome != null) {
                 outcomes.put(item.logId(), outcome);
             }
@@ -127,7 +132,7 @@ final class BatchCommands {
     }
 
     private boolean isRepeated(AppendItem item) {
-        return Objects.requireNonNull(byId.get(item.logId())).check(item, state.version()) instanceof Appended;
+        return Objects.requireNonNull(byId.get(item.logId())).check(item, applied.version()) instanceof Appended;
     }
 
     /** @param byKeys from {@link #checkKeys}, so that no batch of an atomic append can change the outcome of another; otherwise null */
@@ -136,8 +141,8 @@ final class BatchCommands {
         var outcomes = new ArrayList<AppendOutcome>(items.size());
         List<LogState> fenced = new ArrayList<>();
         List<Runnable> topicFences = new ArrayList<>();
-        Collection<LogState> outdated = state.topicCommands.withOutdatedRoutes(items);
-        outdated.forEach(first -> state.topicCommands.addBoundary(first, false));
+        Collection<LogState> outdated = topicCommands.withOutdatedRoutes(items);
+        outdated.forEach(first -> topicCommands.addBoundary(first, false));
         for (int slot = 0; slot < items.size(); slot++) {
             AppendItem item = items.get(slot);
             LogState log = byId.forChange(item.logId());
@@ -145,12 +150,12 @@ final class BatchCommands {
                 outcomes.add(noLog(item));
                 continue;
             }
-            NotAppended stale = transactions.refuse(item);
+            NotAppended stale = transactionTable.refuse(item);
             if (stale != null) {
                 outcomes.add(stale);
                 continue;
             }
-            AppendOutcome skipped = byKeys != null ? byKeys.get(log.id) : keys.check(log, item, timestampMs);
+            AppendOutcome skipped = byKeys != null ? byKeys.get(log.id) : keyState.check(log, item, timestampMs);
             if (skipped != null) {
                 outcomes.add(skipped);
                 continue;
@@ -164,23 +169,23 @@ final class BatchCommands {
             synchronized (log) {
                 // Batches in files do not count, because the maintenance may be about to find that all are dead.
                 hadBatches = log.hasBatchesInHeap();
-                outcome = log.append(lsn, slot, item, timestampMs, state.version());
+                outcome = log.append(lsn, slot, item, timestampMs, applied.version());
             }
             LogState oldest = unpacked.size() > mostUnpacked ? byId.forChange(unpacked.remove()) : null;
             if (oldest != null) {
                 oldest.pack();
             }
             if (outcome instanceof Appended appended && !appended.duplicate()) {
-                batchesInHeap.incrementAndGet();
-                keys.appended(log, item, appended);
+                index.batchesInHeap.incrementAndGet();
+                keyState.appended(log, item, appended);
                 if (firstEpoch) {
                     fenced.add(log);
                 }
                 if (item.keys().topic() != null) {
-                    topicFences.add(() -> state.topicCommands.appended(log, item.writerEpoch()));
+                    topicFences.add(() -> topicCommands.appended(log, item.writerEpoch()));
                 }
                 if (!hadBatches) {
-                    needed.update(log);
+                    index.needed.update(log);
                 }
             }
             outcomes.add(outcome);
@@ -191,9 +196,9 @@ final class BatchCommands {
             }
         }
         topicFences.forEach(Runnable::run);
-        outdated.forEach(first -> state.topicCommands.addBoundary(first, false));
+        outdated.forEach(first -> topicCommands.addBoundary(first, false));
         // Do this last, because an abort changes other logs, which an atomic append has already checked.
-        fenced.forEach(log -> transactions.fenceWriters(log, timestampMs));
+        fenced.forEach(log -> transactionTable.fenceWriters(log, timestampMs));
         return new Result.Appends(outcomes);
     }
 
@@ -205,7 +210,7 @@ final class BatchCommands {
         boolean refused = false;
         for (AppendItem item : items) {
             if (!seen.add(item.logId())) {
-                return LogStateMachine.rejected(
+                return Results.rejected(
                         Reason.MALFORMED, "all-or-none append: log id " + item.logId() + " occurs twice");
             }
             refused |= check(item, byKeys) instanceof NotAppended;
@@ -226,8 +231,8 @@ final class BatchCommands {
         if (log == null) {
             return noLog(item);
         }
-        NotAppended stale = transactions.refuse(item);
-        return stale != null ? stale : byKeys.getOrDefault(log.id, log.check(item, state.version()));
+        NotAppended stale = transactionTable.refuse(item);
+        return stale != null ? stale : byKeys.getOrDefault(log.id, log.check(item, applied.version()));
     }
 
     private static NotAppended noLog(AppendItem item) {
@@ -242,7 +247,7 @@ final class BatchCommands {
                 var before = known == null
                         ? new Result.Opened(0, 0)
                         : new Result.Opened(known.epoch, known.isOpened() ? known.appended : 0);
-                producers.remove(open.producerId(), log.endOffset(), state.version());
+                producers.remove(open.producerId(), log.endOffset(), applied.version());
                 return before;
             }
             if (known != null && open.epoch() != 0) {
@@ -251,14 +256,14 @@ final class BatchCommands {
                 if (wanted < current || (wanted == current && known.nextSequence > 0)) {
                     String message = "producer %016x of log '%s' cannot begin epoch %d; expected one above %d"
                             .formatted(known.id, log.name(), wanted, current);
-                    return LogStateMachine.rejected(Reason.FENCED, message, log, current);
+                    return Results.rejected(Reason.FENCED, message, log, current);
                 }
             }
             ProducerState opened = producers.open(open.producerId(), open.epoch());
             if (opened == null) {
                 String message = "log '" + log.name() + "' has " + Producers.MAX_OPENED
                         + " named producers, which is the maximum; remove those that are no longer used";
-                return LogStateMachine.rejected(Reason.TOO_MANY_PRODUCERS, message, log, 0);
+                return Results.rejected(Reason.TOO_MANY_PRODUCERS, message, log, 0);
             }
             return new Result.Opened(opened.epoch, opened.appended);
         });
@@ -267,12 +272,12 @@ final class BatchCommands {
     Result resolve(ResolveProducer resolve) {
         return withProducers(resolve.logId(), (log, producers) -> {
             long records = producers.resolve(
-                    resolve.producerId(), resolve.epoch(), resolve.beganAt(), log.endOffset(), state.version());
+                    resolve.producerId(), resolve.epoch(), resolve.beganAt(), log.endOffset(), applied.version());
             if (records == ProducerState.FORGOTTEN) {
                 String message =
                         "log '%s' may have forgotten epoch %s of producer %016x; read the log to see what it appended"
                                 .formatted(log.name(), Integer.toUnsignedString(resolve.epoch()), resolve.producerId());
-                return LogStateMachine.rejected(Reason.OUT_OF_SEQUENCE, message, log, 0);
+                return Results.rejected(Reason.OUT_OF_SEQUENCE, message, log, 0);
             }
             return new Result.Opened(resolve.epoch(), records);
         });
@@ -283,7 +288,8 @@ final class BatchCommands {
         Result done = Result.applied();
         for (long logId : logIds) {
             Result _ = withProducers(logId, (log, producers) -> {
-                producers.forgetIdle(beforeMs, nowMs, log.endOffset(), producer -> transactions.needs(log, producer));
+                producers.forgetIdle(
+                        beforeMs, nowMs, log.endOffset(), producer -> transactionTable.needs(log, producer));
                 return done;
             });
         }
@@ -293,7 +299,7 @@ final class BatchCommands {
     private Result withProducers(long logId, BiFunction<LogState, Producers, Result> action) {
         LogState log = byId.forChange(logId);
         return log == null
-                ? LogStateMachine.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId)
+                ? Results.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId)
                 : log.withProducers(producers -> action.apply(log, producers));
     }
 }

@@ -5,10 +5,12 @@ import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.image.Images;
 import io.walnut.wal.logs.index.LogBatches;
 import io.walnut.wal.logs.index.RecordTimeSearch;
 import io.walnut.wal.logs.index.SearchKey;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.LogsById;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
@@ -16,10 +18,16 @@ import java.util.function.BiConsumer;
 
 /** Finds the batches of logs in the WAL. The methods may read index files, and throw {@link java.io.UncheckedIOException} if that fails. Thread-safe. */
 public final class Batches {
-    private final LogStateMachine state;
+    private final StateClock clock;
+    private final Images images;
+    private final LogsById byId;
+    private final IndexState index;
 
-    Batches(LogStateMachine state) {
-        this.state = state;
+    Batches(StateClock clock, Images images, LogsById byId, IndexState index) {
+        this.clock = clock;
+        this.images = images;
+        this.byId = byId;
+        this.index = index;
     }
 
     /**
@@ -36,7 +44,7 @@ public final class Batches {
      * the log does not exist. If that record is archived, returns the first live offset of its extent.
      */
     public Optional<Long> offsetAt(long logId, long timestampMs) {
-        return state.read(logId, log -> log.offsetAt(state.rewinds().stored(timestampMs)));
+        return index.read(logId, log -> log.offsetAt(clock.rewinds().stored(timestampMs)));
     }
 
     /**
@@ -45,7 +53,7 @@ public final class Batches {
      * unknown, or come from a record that was removed. Empty if the log does not exist.
      */
     public Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs) {
-        return state.read(logId, log -> new RecordTimeSearch(log, state.rewinds(), fromOffset, toOffset).first(timeMs));
+        return index.read(logId, log -> new RecordTimeSearch(log, clock.rewinds(), fromOffset, toOffset).first(timeMs));
     }
 
     /**
@@ -53,12 +61,12 @@ public final class Batches {
      * have been removed. Empty if the log does not exist.
      */
     public Optional<Long> highestRecordTime(long logId, long toOffset) {
-        return state.read(logId, log -> new RecordTimeSearch(log, state.rewinds(), 0, toOffset).highest());
+        return index.read(logId, log -> new RecordTimeSearch(log, clock.rewinds(), 0, toOffset).highest());
     }
 
     /** Returns the first batch that {@link #locate} would return, but with its stored time, which unlike the visible time never changes. */
     public Optional<BatchLocation> firstStored(long logId, long offset) {
-        return state.read(logId, log -> log.from(offset, 1))
+        return index.read(logId, log -> log.from(offset, 1))
                 .flatMap(found -> found.stream().findFirst());
     }
 
@@ -72,7 +80,7 @@ public final class Batches {
 
     /** Like {@link #span(long, long, int)}, but leaves out the entries that a reader of {@code maxBytes} does not reach. */
     public Optional<Span> span(long logId, long offset, int limit, long maxBytes) {
-        return state.read(logId, log -> span(log, offset, limit, Math.max(0, maxBytes)));
+        return index.read(logId, log -> span(log, offset, limit, Math.max(0, maxBytes)));
     }
 
     /** Returns the span of a log without any batches. Also finds a deleted log that can still be brought back. */
@@ -82,11 +90,11 @@ public final class Batches {
 
     /** Like {@link #span}, but also finds a deleted log that can still be brought back. */
     public Optional<Span> keptSpan(long logId, long offset, int limit) {
-        return state.read(logId, state.byId::recoverable, log -> span(log, offset, limit, Long.MAX_VALUE));
+        return index.read(logId, byId::recoverable, log -> span(log, offset, limit, Long.MAX_VALUE));
     }
 
     private Span span(LogBatches log, long offset, int limit, long maxBytes) {
-        Rewinds current = state.rewinds();
+        Rewinds current = clock.rewinds();
         return new Span(
                 current.visible(log.info()), current.visible(log.from(offset, limit, maxBytes)), log.compaction());
     }
@@ -106,11 +114,11 @@ public final class Batches {
 
     /** Like {@link #eachBatch}, for a visitor that looks at single records. */
     public void eachLiveBatch(long fromLsn, long toLsn, BatchVisitor visitor) {
-        for (Iterator<LogState> logs = state.byId.storedInOrder(0); logs.hasNext(); ) {
+        for (Iterator<LogState> logs = byId.storedInOrder(0); logs.hasNext(); ) {
             LogState next = logs.next();
             if (next.overlaps(fromLsn, toLsn)) {
-                Optional<LogInfo> _ = state.readStored(next.id, log -> {
-                    Rewinds times = state.rewinds();
+                Optional<LogInfo> _ = index.readStored(next.id, log -> {
+                    Rewinds times = clock.rewinds();
                     LogInfo info = times.visible(log.info());
                     LiveOffsets live = log.live();
                     log.visit(SearchKey.LSN, fromLsn, batch -> {
@@ -127,21 +135,21 @@ public final class Batches {
 
     /** Returns the number of index files. */
     public int fileCount() {
-        return state.files().list.size() + state.images.layers.files().size();
+        return index.files().list.size() + images.layers.files().size();
     }
 
     /** Returns the number of batches whose locations are in the heap, where each takes about eight bytes. */
     public long inHeap() {
-        return state.batchesInHeap.get();
+        return index.batchesInHeap.get();
     }
 
     /** Returns the lowest LSN that any log needs for its records, or {@link LogStateMachine#NEEDS_NONE}. The WAL may be trimmed below it. */
     public long neededLsn() {
-        return state.needed.lowest();
+        return index.needed.lowest();
     }
 
     /** Returns the name of the log that needs {@link #neededLsn}, unless there is none or it is deleted. */
     public Optional<String> oldestLog() {
-        return state.needed.oldest().filter(log -> !log.deleted).map(LogState::name);
+        return index.needed.oldest().filter(log -> !log.deleted).map(LogState::name);
     }
 }

@@ -4,6 +4,7 @@ import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.command.LogSeries;
+import io.walnut.wal.logs.state.LogsById;
 import java.io.UncheckedIOException;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -11,17 +12,35 @@ import java.util.Map;
 
 /** Finds the logs that are to be compacted, and how far. Changes nothing. May read index files. */
 public final class Compactions {
-    private final LogStateMachine state;
+    private final StateClock clock;
+    private final LogsById byId;
+    private final Schedules schedules;
+    private final IndexState index;
+    private final Logs logs;
+    private final Batches batches;
+    private final Transactions transactions;
 
-    Compactions(LogStateMachine state) {
-        this.state = state;
+    Compactions(
+            StateClock clock,
+            LogsById byId,
+            Schedules schedules,
+            IndexState index,
+            Logs logs,
+            Batches batches,
+            Transactions transactions) {
+        this.clock = clock;
+        this.byId = byId;
+        this.schedules = schedules;
+        this.index = index;
+        this.logs = logs;
+        this.batches = batches;
+        this.transactions = transactions;
     }
 
     /** Returns the {@link LogAttributes#compactionDeadlineMs} of each log that stores one, keyed by log name. Scans all logs. */
     public Map<String, Long> deadlines() {
         Map<String, Long> found = new LinkedHashMap<>();
-        state.byId
-                .inOrder()
+        byId.inOrder()
                 .forEachRemaining(log -> LogAttributes.compactionDeadlineMs(log.attributes())
                         .ifPresent(lagMs -> found.put(log.name(), lagMs)));
         return found;
@@ -29,7 +48,7 @@ public final class Compactions {
 
     /** Returns the ids of the logs that are to be compacted at a time. */
     public List<Long> due(long nowMs) {
-        return state.compactionDue.search(nowMs, state.rewinds(), log -> log.compactionDueMs(nowMs)).stream()
+        return schedules.compaction.search(nowMs, clock.rewinds(), log -> log.compactionDueMs(nowMs)).stream()
                 .filter(logId -> isCompactablePartDue(logId, nowMs))
                 .toList();
     }
@@ -38,7 +57,7 @@ public final class Compactions {
     private boolean isCompactablePartDue(long logId, long nowMs) {
         try {
             long compactable = scheduledCompactionEnd(logId, nowMs);
-            return state.read(logId, log -> {
+            return index.read(logId, log -> {
                         long start = log.info().startOffset();
                         long end = Math.max(start, compactable);
                         return log.compaction().within(start, end).isDue(start, end, nowMs);
@@ -51,7 +70,7 @@ public final class Compactions {
 
     /** Returns the offset at which a compaction must stop because of the lag or an open transaction; 0 if the log does not exist. */
     public long compactableEnd(long logId, long nowMs) {
-        return endBeforeLag(logId, nowMs, state.logs().policy(logId).minCompactionLagMs());
+        return endBeforeLag(logId, nowMs, logs.policy(logId).minCompactionLagMs());
     }
 
     /**
@@ -59,9 +78,8 @@ public final class Compactions {
      * log.
      */
     public long scheduledCompactionEnd(long logId, long nowMs) {
-        LogPolicy policy = state.logs().policy(logId);
-        boolean numbered = state.logs()
-                .describe(logId)
+        LogPolicy policy = logs.policy(logId);
+        boolean numbered = logs.describe(logId)
                 .filter(log -> LogName.partitionNumber(log.name()) >= 0)
                 .isPresent();
         return numbered && policy.minCompactionLagMs() == 0
@@ -70,11 +88,9 @@ public final class Compactions {
     }
 
     private long endBeforeLag(long logId, long nowMs, long lagMs) {
-        long stable = state.transactions().stableOffset(logId).orElse(0);
+        long stable = transactions.stableOffset(logId).orElse(0);
         return lagMs == 0
                 ? stable
-                : Math.min(
-                        stable,
-                        state.batches().offsetAt(logId, nowMs - lagMs + 1).orElse(0L));
+                : Math.min(stable, batches.offsetAt(logId, nowMs - lagMs + 1).orElse(0L));
     }
 }

@@ -23,12 +23,14 @@ import org.jspecify.annotations.Nullable;
 
 /** Moves and leases the cursors of logs. Used by the applying thread. */
 final class CursorCommands {
+    private final Applied applied;
+    private final StateClock clock;
     private final LogsById byId;
-    private final LogStateMachine state;
 
-    CursorCommands(LogsById byId, LogStateMachine state) {
+    CursorCommands(Applied applied, StateClock clock, LogsById byId) {
+        this.applied = applied;
+        this.clock = clock;
         this.byId = byId;
-        this.state = state;
     }
 
     /** Notes a {@link Reread} if a cursor that was {@code before}, or did not exist, has begun anew at an offset. */
@@ -59,9 +61,9 @@ final class CursorCommands {
 
     /** Notes that a cursor or queue may have read the records from an offset on again. */
     void reread(LogState log, String cursor, long offset) {
-        if (state.version() >= StateVersion.REDELIVERIES) {
+        if (applied.version() >= StateVersion.REDELIVERIES) {
             log.withCursors(cursors -> {
-                cursors.addReread(cursor, new Reread(offset, state.lastTimestampMs()));
+                cursors.addReread(cursor, new Reread(offset, clock.lastTimestampMs()));
                 return null;
             });
         }
@@ -75,7 +77,7 @@ final class CursorCommands {
         for (CursorMove move : moves) {
             Result refused = seen.add(move.logId() + "/" + move.cursor())
                     ? refuse(move, added, timestampMs)
-                    : LogStateMachine.rejected(Reason.MALFORMED, "cursor '" + move.cursor() + "' occurs twice");
+                    : Results.rejected(Reason.MALFORMED, "cursor '" + move.cursor() + "' occurs twice");
             if (refused != null) {
                 return refused;
             }
@@ -103,7 +105,7 @@ final class CursorCommands {
             return refused;
         }
         if (move.offset() > log.info().endOffset()) {
-            return LogStateMachine.beyondEnd(
+            return Results.beyondEnd(
                     "cannot set cursor '" + move.cursor() + "' of log '" + log.name() + "' to " + move.offset(), log);
         }
         return refusal(log, log.withCursors(cursors -> cursors.check(move, timestampMs)));
@@ -117,16 +119,16 @@ final class CursorCommands {
     static @Nullable Result refuse(long logId, @Nullable LogState log, String cursor, int others) {
         Optional<String> problem = LogName.problem(cursor);
         if (log == null) {
-            return LogStateMachine.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
+            return Results.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
         }
         if (problem.isPresent()) {
-            return LogStateMachine.rejected(Reason.INVALID_NAME, "cursor: " + problem.get());
+            return Results.rejected(Reason.INVALID_NAME, "cursor: " + problem.get());
         }
         return log.withCursors(cursors -> cursors.hasRoomFor(cursor, others)) ? null : tooMany(log);
     }
 
     static Result tooMany(LogState log) {
-        return LogStateMachine.rejected(
+        return Results.rejected(
                 Reason.TOO_MANY_CURSORS,
                 "log '" + log.name() + "' has " + Cursors.MAX
                         + " cursors, which is the maximum; remove those that are no longer used",
@@ -137,7 +139,7 @@ final class CursorCommands {
     static @Nullable Result refusal(LogState log, Cursors.@Nullable Refusal refusal) {
         return refusal == null
                 ? null
-                : LogStateMachine.rejected(
+                : Results.rejected(
                         refusal.reason(), "log '" + log.name() + "': " + refusal.message(), log, refusal.expected());
     }
 

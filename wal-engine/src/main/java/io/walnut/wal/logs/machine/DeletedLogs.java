@@ -2,13 +2,9 @@ package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
-import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
-import io.walnut.wal.logs.NameChange;
 import io.walnut.wal.logs.RecoverableLog;
 import io.walnut.wal.logs.Result;
-import io.walnut.wal.logs.Result.Reason;
-import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command;
@@ -41,7 +37,11 @@ import org.jspecify.annotations.Nullable;
  * still outlive it, because no sweep finds them unused before one has found the log deleted.
  */
 public final class DeletedLogs {
-    private final LogStateMachine state;
+    private final StateClock clock;
+    private final Catalog catalog;
+    private final IndexState index;
+    private final ReturnedLogs returned;
+    private final ArchiveIndex archive;
     private final Map<Long, LogState> logs = new ConcurrentHashMap<>();
 
     /** The logs of each deletion that can be undone, oldest deletion first. */
@@ -53,7 +53,7 @@ public final class DeletedLogs {
     private final NavigableSet<Named> byName =
             new ConcurrentSkipListSet<>(Comparator.comparing(Named::name).thenComparingLong(Named::id));
 
-    private record Named(String name, long id) {}
+    record Named(String name, long id) {}
 
     /**
      * A deleted log or topic that the state still has.
@@ -65,15 +65,19 @@ public final class DeletedLogs {
      */
     public record Kept(long id, OptionalLong storedMs, long visibleMs, boolean hasArchived) {}
 
-    DeletedLogs(LogStateMachine state) {
-        this.state = state;
+    DeletedLogs(StateClock clock, Catalog catalog, IndexState index, ReturnedLogs returned, ArchiveIndex archive) {
+        this.clock = clock;
+        this.catalog = catalog;
+        this.index = index;
+        this.returned = returned;
+        this.archive = archive;
     }
 
     /** Hides a log whose name has been released. */
     void keep(LogState log) {
         log.markDeleted(PackUsage.NOT_SWEPT);
-        log.openTransactions().forEach(open -> state.abort(log, open.producer().producerId()));
-        state.archive().trimmed(log.archived(), log.endOffset());
+        log.openTransactions().forEach(open -> index.abort(log, open.producer().producerId()));
+        archive.trimmed(log.archived(), log.endOffset());
         add(log);
     }
 
@@ -88,90 +92,16 @@ public final class DeletedLogs {
         }
     }
 
-    Result softDelete(List<LogState> all, Command.SoftDelete delete, long nowMs) {
-        LogState first = all.getFirst();
-        int partitions = delete.series().count();
-        boolean inTopic = state.version() < StateVersion.DELETED_PARTITIONS
-                ? partitions > 0
-                : state.topics().isReachedByCommonName(first);
-        if (partitions == 0) {
-            Optional<Result> refused = state.topicCommands.refuseDeletion(first);
-            if (refused.isPresent()) {
-                return refused.get();
-            }
-            if (delete.expectedEnd() != Command.ANY_OFFSET && delete.expectedEnd() != first.endOffset()) {
-                return LogStateMachine.rejected(
-                        Reason.SERIES_CHANGED,
-                        "log '" + first.name()
-                                + "' has got records while its deletion was prepared, so stop its writers");
-            }
-            state.topicCommands.leave(first);
-        }
-        var deletion = new Deletion(nowMs, first.id, partitions, inTopic);
-        for (LogState log : all) {
-            state.byId.beforeChange(log);
-            state.byName.remove(log);
-            log.setDeletion(deletion);
-        }
+    /** Lists the logs of a deletion that can be undone. */
+    void add(Deletion deletion, List<LogState> all) {
         recoverable.put(deletion, List.copyOf(all));
         recoverableLogs.addAndGet(all.size());
-        byName.add(named(deletion, first));
-        state.announce(NameChange.Kind.DELETED, delete.series().name(), partitions);
-        return LogStateMachine.done(first);
+        byName.add(named(deletion, all.getFirst()));
     }
 
     /** Takes any log of the deletion. */
-    private static Named named(Deletion deletion, LogState log) {
+    static Named named(Deletion deletion, LogState log) {
         return new Named(deletion.partitions() == 0 ? log.name() : LogName.parent(log.name()), deletion.id());
-    }
-
-    Result undelete(Command.Undelete undelete) {
-        Deletion deletion = deletionOf(undelete.id());
-        if (deletion == null) {
-            return LogStateMachine.rejected(
-                    Reason.LOG_NOT_FOUND, "there is no deleted log or topic with the id " + undelete.id());
-        }
-        var publishing = new Publishing(state);
-        LogState first = Objects.requireNonNull(recoverable.get(deletion)).getFirst();
-        return publishing
-                .refuse(first, undelete.name(), deletion.partitions(), false)
-                .orElseGet(() -> {
-                    if (!named(deletion, first).name().equals(undelete.name())) {
-                        noteFormerNames(deletion);
-                    }
-                    List<LogState> all = take(deletion);
-                    all.forEach(log -> log.setDeletion(null));
-                    Map<Setting, Long> changes = undelete.changes();
-                    all.forEach(log -> log.configure(changes));
-                    all.forEach(state.cursors::rereadAll); // a letter may name another log that had this name
-                    if (deletion.partitions() > 0) {
-                        all.getFirst().setTopic(all.getFirst().topic().withSettings(changes));
-                    }
-                    publishing.publish(all, all.getFirst().name(), undelete.name(), deletion.partitions());
-                    state.announce(NameChange.Kind.UNDELETED, undelete.name(), deletion.partitions());
-                    return LogStateMachine.done(all.getFirst());
-                });
-    }
-
-    Result purge(Command.Purge purge) {
-        Result result = LogStateMachine.rejected(
-                Reason.LOG_NOT_FOUND, "the deleted log has been purged or brought back already");
-        for (long id : purge.ids()) {
-            Deletion deletion = deletionOf(id);
-            if (deletion != null && state.rewinds().visible(deletion.timestampMs()) <= purge.deletedUpToMs()) {
-                noteFormerNames(deletion);
-                List<LogState> all = take(deletion);
-                result = LogStateMachine.done(all.getFirst());
-                all.forEach(state::discard);
-                state.namesChanged(0);
-            }
-        }
-        return result;
-    }
-
-    private void noteFormerNames(Deletion deletion) {
-        byNumber(logsOf(deletion.id()))
-                .forEach(log -> state.keys.formerNames.add(log, deletion.inTopic() || deletion.partitions() > 0));
     }
 
     /** Returns the logs that an undelete of this id would bring back. */
@@ -184,22 +114,23 @@ public final class DeletedLogs {
         return logsOf(id).stream().map(LogState::info).toList();
     }
 
-    private @Nullable Deletion deletionOf(long id) {
-        LogState log = state.byId.stored(id);
+    @Nullable
+    Deletion deletionOf(long id) {
+        LogState log = catalog.byId.stored(id);
         Deletion deletion = log == null ? null : log.deletion();
         return deletion != null && deletion.id() == id ? deletion : null;
     }
 
     /** Removes a deletion, and returns its logs sorted by partition number and ready to be changed. */
-    private List<LogState> take(Deletion deletion) {
+    List<LogState> take(Deletion deletion) {
         List<LogState> all = byNumber(Objects.requireNonNull(recoverable.remove(deletion)));
         recoverableLogs.addAndGet(-all.size());
         byName.remove(named(deletion, all.getFirst()));
-        all.forEach(state.byId::beforeChange);
+        all.forEach(catalog.byId::beforeChange);
         return all;
     }
 
-    private static List<LogState> byNumber(List<LogState> logs) {
+    static List<LogState> byNumber(List<LogState> logs) {
         LogState[] sorted = logs.toArray(LogState[]::new);
         if (sorted.length > 1) {
             logs.forEach(log -> sorted[LogName.partitionNumber(log.name())] = log);
@@ -210,7 +141,7 @@ public final class DeletedLogs {
     /** Returns the deletions that were made up to {@code timeMs} and can still be undone, lazily and oldest first. */
     public Stream<RecoverableLog> recoverableUpTo(long timeMs) {
         return recoverable.entrySet().stream()
-                .takeWhile(entry -> state.rewinds().visible(entry.getKey().timestampMs()) <= timeMs)
+                .takeWhile(entry -> clock.rewinds().visible(entry.getKey().timestampMs()) <= timeMs)
                 .map(entry -> describe(entry.getKey(), entry.getValue()));
     }
 
@@ -273,7 +204,7 @@ public final class DeletedLogs {
      * deletions while a command moves it from one to the other.
      */
     public Optional<String> keptName(long id) {
-        return Optional.ofNullable(state.byId.stored(id))
+        return Optional.ofNullable(catalog.byId.stored(id))
                 .filter(_ -> !logs.containsKey(id))
                 .map(LogState::name);
     }
@@ -283,7 +214,7 @@ public final class DeletedLogs {
         var oldest = recoverable.firstEntry();
         return oldest == null
                 ? OptionalLong.empty()
-                : OptionalLong.of(state.rewinds().visible(oldest.getKey().timestampMs()));
+                : OptionalLong.of(clock.rewinds().visible(oldest.getKey().timestampMs()));
     }
 
     private RecoverableLog describe(Deletion deletion, List<LogState> all) {
@@ -298,7 +229,7 @@ public final class DeletedLogs {
                     - log.compaction().removed().offsets();
             bytes += log.mostLocalBytes();
             archived |= !log.archived().isEmpty();
-            LogInfo info = state.rewinds().visible(log.info());
+            LogInfo info = clock.rewinds().visible(log.info());
             LogSettings settings = log.settings();
             if (info.endOffset() > info.startOffset()) {
                 expiresMs = Math.max(
@@ -317,7 +248,7 @@ public final class DeletedLogs {
                 deletion.id(),
                 named(deletion, all.getFirst()).name(),
                 deletion.partitions(),
-                state.rewinds().visible(deletion.timestampMs()),
+                clock.rewinds().visible(deletion.timestampMs()),
                 records,
                 bytes,
                 archived,
@@ -335,14 +266,15 @@ public final class DeletedLogs {
         }
     }
 
-    boolean needsSweep(long nowMs, long delayMs) {
+    /** Returns whether a sweep would change a log that stays only for the sake of backups. */
+    public boolean needsSweep(long nowMs, long delayMs) {
         return logs.values().stream().anyMatch(log -> lacksTime(log, nowMs) || nowMs - log.deletedMs() >= delayMs);
     }
 
     void sweep(long nowMs, long delayMs) {
         for (LogState log : logs.values()) {
             if (lacksTime(log, nowMs)) {
-                state.byId.beforeChange(log);
+                catalog.byId.beforeChange(log);
                 log.markDeleted(nowMs);
             } else if (nowMs - log.deletedMs() >= delayMs) {
                 forget(log);
@@ -362,11 +294,11 @@ public final class DeletedLogs {
 
     private void forget(LogState log) {
         logs.remove(log.id);
-        state.byId.beforeChange(log);
-        state.byId.remove(log);
-        state.returned.forget(log);
-        state.archive().pages.removeUnused(log.archived().list());
-        state.afterRemoval(log, log.trim(log.endOffset(), state::dropped));
+        catalog.byId.beforeChange(log);
+        catalog.byId.remove(log);
+        returned.forget(log);
+        archive.pages.removeUnused(log.archived().list());
+        index.afterRemoval(log, log.trim(log.endOffset(), index::dropped));
     }
 
     public int size() {
@@ -408,7 +340,7 @@ public final class DeletedLogs {
         return new Kept(
                 log.id,
                 deletion == null ? OptionalLong.empty() : OptionalLong.of(deletion.timestampMs()),
-                deletion == null ? 0 : state.rewinds().visible(deletion.timestampMs()),
+                deletion == null ? 0 : clock.rewinds().visible(deletion.timestampMs()),
                 !log.archived().isEmpty());
     }
 
@@ -417,13 +349,13 @@ public final class DeletedLogs {
      * a state that was loaded from a backup, and that is only read afterwards.
      */
     public void reveal(String name, long id) {
-        LogState found = Objects.requireNonNull(state.byId.stored(id));
+        LogState found = Objects.requireNonNull(catalog.byId.stored(id));
         Deletion deletion = found.deletion();
         logs.remove(id);
-        Optional.ofNullable(state.log(name)).ifPresent(state.byName::remove);
+        Optional.ofNullable(catalog.log(name)).ifPresent(catalog.byName::remove);
         for (LogState log : deletion == null ? List.of(found) : take(deletion)) {
             log.setDeletion(null);
-            state.giveName(log);
+            catalog.giveName(log);
         }
     }
 }

@@ -19,13 +19,13 @@ final class FormerNames {
     static final int MAX_NAMES = 10_000;
     static final int SHARED_SLOTS = 1_024;
 
-    private final LogStateMachine state;
+    private final Applied applied;
 
     /** The highest end offset, by the hash of a name or the number of a shared slot. */
     private final SortedMap<Long, Long> ends = new TreeMap<>();
 
-    FormerNames(LogStateMachine state) {
-        this.state = state;
+    FormerNames(Applied applied) {
+        this.applied = applied;
     }
 
     /**
@@ -47,7 +47,7 @@ final class FormerNames {
 
     private synchronized void raise(String name, LogState log) {
         boolean hasHadKeys = log.policy().findsKeys() || !log.keyMetadata().equals(KeyMetadata.NONE);
-        if (state.version() >= StateVersion.KEY_VERSIONS
+        if (applied.version() >= StateVersion.KEY_VERSIONS
                 && hasHadKeys
                 && log.endOffset() > 0
                 && !LogName.isOfRestore(log.name())) {

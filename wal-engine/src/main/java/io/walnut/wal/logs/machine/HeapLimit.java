@@ -158,7 +158,7 @@ public record HeapLimit(long bytes) {
             case Command.CreateSeries create -> HeapMeter.seriesBytes(create.name(), create.count());
             case Command.GrowSeries(long _, LogSeries series, int newCount) ->
                 HeapMeter.seriesBytes(series.name(), newCount - series.count())
-                        + (newCount - series.count()) * inheritedBytes(state.log(series.logName(0)));
+                        + (newCount - series.count()) * inheritedBytes(state.catalog.log(series.logName(0)));
             case Command.ConfigureTopicQueue configure ->
                 newCursors(state, configure.series(), configure.queue()) * QUEUE_BYTES;
             case Command.Lease lease when lease.wholeTopic() -> partitions(state, lease.logId()) * CURSOR_BYTES;
@@ -166,7 +166,7 @@ public record HeapLimit(long bytes) {
             when !move.offsets().isEmpty() -> newCursors(state, move.series(), move.cursor()) * CURSOR_BYTES;
             case Command.ConfigureSeries(LogSeries series, var _, var _) ->
                 HeapMeter.extrasBytes(IntStream.range(0, Math.max(1, series.count()))
-                        .mapToObj(number -> state.log(series.logName(number)))
+                        .mapToObj(number -> state.catalog.log(series.logName(number)))
                         .takeWhile(Objects::nonNull)
                         .filter(log -> log != null && !log.hasExtras())
                         .count());
@@ -189,7 +189,7 @@ public record HeapLimit(long bytes) {
     }
 
     private static long newCursors(LogStateMachine state, LogSeries series, String cursor) {
-        LogState first = state.log(series.logName(0));
+        LogState first = state.catalog.log(series.logName(0));
         return first != null
                         && (first.topic().cursors().contains(cursor)
                                 || first.topic().queues().containsKey(cursor))
@@ -212,22 +212,23 @@ public record HeapLimit(long bytes) {
             return switch (command) {
                 case Command.Create create -> create(create.name());
                 case Command.Configure configure when configure.create() -> create(configure.name());
-                case Command.Configure configure -> addExtras(state.log(configure.name()));
+                case Command.Configure configure -> addExtras(state.catalog.log(configure.name()));
                 case Command.CreateSeries create -> create(create.name() + "/0");
                 case Command.GrowSeries _ -> add(Kind.LOGS);
                 case Command.ConfigureSeries configure -> configure(configure);
                 case Command.ConfigureTopicQueue _, Command.MoveTopicCursor _ ->
                     seriesBytes(state, command) > 0 ? add(Kind.CURSORS) : null;
                 case Command.FenceTopic fence ->
-                    addExtras(state.log(fence.series().logName(fence.series().count() - 1)));
+                    addExtras(state.catalog.log(
+                            fence.series().logName(fence.series().count() - 1)));
                 case Command.InitTransactions init ->
                     state.transactions().find(init.id()).isPresent() ? null : add(Kind.TRANSACTIONS);
                 case Command.JoinTransaction join ->
                     join.logIds().stream().anyMatch(this::isFullOfAborts)
                             ? Kind.COMPACTED_RANGES
                             : grow(Kind.TRANSACTIONS);
-                case Command.Alter alter -> addExtras(state.log(alter.name()));
-                case Command.Fence fence -> addExtras(state.log(fence.name()));
+                case Command.Alter alter -> addExtras(state.catalog.log(alter.name()));
+                case Command.Fence fence -> addExtras(state.catalog.log(fence.name()));
                 case Command.Append append -> first(append.items(), this::append);
                 case Command.Transaction transaction -> {
                     Kind refused = first(transaction.items(), this::append);
@@ -237,7 +238,8 @@ public record HeapLimit(long bytes) {
                                     transaction.moves(),
                                     move -> move(state.byId.get(move.logId()), move.cursor(), move.offset()));
                 }
-                case Command.CommitCursor commit -> move(state.log(commit.name()), commit.cursor(), commit.offset());
+                case Command.CommitCursor commit ->
+                    move(state.catalog.log(commit.name()), commit.cursor(), commit.offset());
                 case Command.Lease lease -> lease.wholeTopic() ? add(Kind.CURSORS) : lease(lease);
                 case Command.Redeliver _ -> grow(Kind.CURSORS);
                 case Command.UseQueues use -> first(use.requests(), this::queue);
@@ -315,11 +317,11 @@ public record HeapLimit(long bytes) {
         }
 
         private @Nullable Kind create(String name) {
-            return state.log(name) == null ? add(Kind.LOGS) : null;
+            return state.catalog.log(name) == null ? add(Kind.LOGS) : null;
         }
 
         private @Nullable Kind configure(Command.ConfigureSeries configure) {
-            LogState first = state.log(configure.series().logName(0));
+            LogState first = state.catalog.log(configure.series().logName(0));
             String attributes = configure.attributes();
             boolean longer = first != null
                     && attributes != null

@@ -42,7 +42,9 @@ final class IdempotencyKeys {
 
     private final int maxInHeap = Threshold.HEAP_IDEMPOTENCY_KEYS.or(MAX_IN_HEAP);
     private final int minToStore = Threshold.UNSTORED_IDEMPOTENCY_KEYS.or(MIN_TO_STORE);
-    private final LogStateMachine state;
+    private final StateClock clock;
+    private final Catalog catalog;
+    private final TopicTable topicTable;
     private final Deque<FirstAppend> recent = new ArrayDeque<>();
     private final Map<KeyHash, FirstAppend> byId = new HashMap<>();
     /** For each n, when the last key expires whose window, rounded up to a power of two, is 2^n ms. */
@@ -52,8 +54,10 @@ final class IdempotencyKeys {
     /** 0 until the internal log is needed. */
     private volatile long logId;
 
-    IdempotencyKeys(LogStateMachine state) {
-        this.state = state;
+    IdempotencyKeys(StateClock clock, Catalog catalog, TopicTable topicTable) {
+        this.clock = clock;
+        this.catalog = catalog;
+        this.topicTable = topicTable;
     }
 
     long logId() {
@@ -61,7 +65,9 @@ final class IdempotencyKeys {
     }
 
     private long storedEnd() {
-        return logId == 0 ? 0 : state.logs().describe(logId).orElseThrow().endOffset();
+        return logId == 0
+                ? 0
+                : Objects.requireNonNull(catalog.byId.get(logId)).info().endOffset();
     }
 
     /** Returns the outcome of a batch that is a repeat or is refused, or null if it may be appended. */
@@ -121,7 +127,7 @@ final class IdempotencyKeys {
 
     /** Compares visible times, so that a clock that was ahead for a while does not end the window. */
     private boolean isInUse(FirstAppend first, long nowMs) {
-        Rewinds times = state.rewinds();
+        Rewinds times = clock.rewinds();
         return times.visible(nowMs) - times.visible(first.timestampMs()) < first.expiresMs() - first.timestampMs();
     }
 
@@ -138,9 +144,7 @@ final class IdempotencyKeys {
             KeyChecks.OfTopic topic = item.keys().topic();
             KeyChecks.TopicKey ofTopic = topic == null ? null : topic.key();
             // The key of a topic must expire in all its partitions at once.
-            LogState owner = ofTopic == null
-                    ? log
-                    : Objects.requireNonNullElse(state.topics().firstOf(log), log);
+            LogState owner = ofTopic == null ? log : Objects.requireNonNullElse(topicTable.firstOf(log), log);
             long windowMs = Math.min(owner.policy().effectiveIdempotencyWindowMs(), 1L << (WINDOW_CLASSES - 1));
             remember(key.id(), key.contentHash(), outcome.firstOffset(), outcome.timestampMs(), windowMs);
             if (ofTopic != null && inUse(ofTopic.whole(), outcome.timestampMs()).isEmpty()) {
@@ -159,7 +163,7 @@ final class IdempotencyKeys {
     /** Imports keys, unless too many are waiting to be stored: half of the room for keys in the heap is reserved for clients' appends. */
     synchronized Result importKeys(List<FirstAppend> keys) {
         if (firstNumber + recent.size() - storedEnd() >= Math.max(minToStore, maxInHeap / 2)) {
-            return LogStateMachine.rejected(Reason.TOO_MANY_KEYS, "many idempotency keys are waiting to be stored");
+            return Results.rejected(Reason.TOO_MANY_KEYS, "many idempotency keys are waiting to be stored");
         }
         for (FirstAppend key : keys) {
             long windowMs = Math.min(key.expiresMs() - key.timestampMs(), 1L << (WINDOW_CLASSES - 1));
@@ -167,7 +171,7 @@ final class IdempotencyKeys {
                     key.id(),
                     key.contentHash(),
                     key.firstOffset(),
-                    Math.min(state.storedTime(key.timestampMs()), state.lastTimestampMs()),
+                    Math.min(clock.storedTime(key.timestampMs()), clock.lastTimestampMs()),
                     windowMs);
         }
         return Result.applied();
@@ -187,7 +191,7 @@ final class IdempotencyKeys {
             byId.remove(oldest.id(), oldest);
         }
         if (logId == 0 && recent.size() >= minToStore) {
-            logId = state.createInternalLog(LogName.IDEMPOTENCY_KEYS);
+            logId = catalog.createInternalLog(LogName.IDEMPOTENCY_KEYS);
         }
     }
 

@@ -64,14 +64,14 @@ public final class IdleProducers {
     public Found search(LogStateMachine state, long nowMs) {
         searched = true;
         searchedMs = nowMs;
-        long beforeMs = state.storedTime(nowMs - idleMs);
+        long beforeMs = state.clock.storedTime(nowMs - idleMs);
         List<List<Long>> steps = new ArrayList<>();
         List<Long> step = new ArrayList<>();
         long producers = 0;
         long bytes = 0;
         for (Iterator<LogState> logs = state.byId.inOrder(); logs.hasNext(); ) {
             LogState log = logs.next();
-            Due due = log.readProducers(known -> due(log, known, beforeMs, state.transactions));
+            Due due = log.readProducers(known -> due(log, known, beforeMs, state.transactionTable));
             if (due.any) {
                 if (steps.isEmpty()
                         || step.size() == Threshold.LOGS_PER_COMMAND.or(LOGS_PER_COMMAND)

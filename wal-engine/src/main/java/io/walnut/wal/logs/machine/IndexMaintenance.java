@@ -114,7 +114,7 @@ public final class IndexMaintenance implements Closeable {
         this.directory = new IndexDirectory(storage, wake);
         this.heapBatches = heapBatches;
         this.wake = wake;
-        IndexFiles loaded = state.files();
+        IndexFiles loaded = state.index.files();
         try {
             for (IndexFile file : allFiles(state)) {
                 directory.adopt(file, snapshot);
@@ -131,7 +131,7 @@ public final class IndexMaintenance implements Closeable {
 
     /** Returns the files of batches, and then the layers. */
     private static List<IndexFile> allFiles(LogStateMachine state) {
-        return Stream.concat(state.files().list.stream(), state.images.layers.files().stream())
+        return Stream.concat(state.index.files().list.stream(), state.images.layers.files().stream())
                 .toList();
     }
 
@@ -174,7 +174,7 @@ public final class IndexMaintenance implements Closeable {
     // ---- from the heap into a file
 
     private boolean flush() throws IOException {
-        IndexFiles before = state.files();
+        IndexFiles before = state.index.files();
         long endLsn = state.nextLsn();
         if (state.version() < StateVersion.INDEX_FILES
                 || state.batches().inHeap() < heapBatches
@@ -198,7 +198,7 @@ public final class IndexMaintenance implements Closeable {
             }
         }
         publish(files, endLsn);
-        logs.forEach(log -> state.moveToFiles(log, endLsn));
+        logs.forEach(log -> state.index.moveToFiles(log, endLsn));
         return true;
     }
 
@@ -212,7 +212,7 @@ public final class IndexMaintenance implements Closeable {
     }
 
     private void publish(List<IndexFile> files, long endLsn) {
-        IndexFiles before = state.files();
+        IndexFiles before = state.index.files();
         state.replaceFiles(new IndexFiles(directory, files, endLsn));
         replaced.add(before);
         mayDelete = true;
@@ -225,25 +225,25 @@ public final class IndexMaintenance implements Closeable {
     private boolean countRemovals() {
         boolean progress = false;
         long[] read = {0};
-        for (int left = state.withRemovals.size(); left > 0 && read[0] < 1 << 16; left--) {
-            LogState log = state.withRemovals.poll();
+        for (int left = state.index.withRemovals.size(); left > 0 && read[0] < 1 << 16; left--) {
+            LogState log = state.index.withRemovals.poll();
             if (log == null) {
                 break;
             }
             try {
-                FiledBatches.Counted counted = log.batches(state.files()).countRemoved((file, batch) -> {
+                FiledBatches.Counted counted = log.batches(state.index.files()).countRemoved((file, batch) -> {
                     read[0]++;
                     file.deadBatches++;
-                    state.removed(batch);
+                    state.listeners.removed(batch);
                 });
                 read[0] += 64; // for the search
                 progress = true;
-                state.counted(log, counted);
+                state.index.counted(log, counted);
             } catch (UncheckedIOException e) {
                 if (!lost.isEmpty() && recount(log)) {
                     progress = true;
                 } else {
-                    state.withRemovals.add(log);
+                    state.index.withRemovals.add(log);
                 }
             }
         }
@@ -253,7 +253,7 @@ public final class IndexMaintenance implements Closeable {
     /** Without this, a log would keep the WAL for good even after its batches in a lost block have been removed. */
     private boolean recount(LogState log) {
         try {
-            return state.recount(log);
+            return state.index.recount(log);
         } catch (UncheckedIOException e) {
             return false; // the log still needs the block
         }
@@ -288,7 +288,7 @@ public final class IndexMaintenance implements Closeable {
     }
 
     private void deleteUnused() throws IOException {
-        IndexFiles current = state.files();
+        IndexFiles current = state.index.files();
         int unneeded = IndexFiles.firstEndingAbove(current.list, state.batches().neededLsn());
         if (unneeded > 0) {
             List<IndexFile> dropped = current.list.subList(0, unneeded);
@@ -309,7 +309,7 @@ public final class IndexMaintenance implements Closeable {
         if (mayDelete) {
             mayDelete = false;
             Set<String> names = new HashSet<>();
-            state.files().list.forEach(file -> names.add(file.name));
+            state.index.files().list.forEach(file -> names.add(file.name));
             replaced.forEach(files -> files.list.forEach(file -> names.add(file.name)));
             if (merge != null) {
                 names.add(merge.output.name);
@@ -331,7 +331,7 @@ public final class IndexMaintenance implements Closeable {
     // ---- merging
 
     private boolean merge(long freeBytes) throws IOException {
-        IndexFiles current = state.files();
+        IndexFiles current = state.index.files();
         IndexMerge running = merge;
         if (running == null) {
             List<IndexFile> inputs = IndexMerge.choose(
@@ -357,11 +357,11 @@ public final class IndexMaintenance implements Closeable {
     }
 
     private void replace(List<IndexFile> old, @Nullable IndexFile file) {
-        publish(replacing(old, file), state.files().endLsn);
+        publish(replacing(old, file), state.index.files().endLsn);
     }
 
     private List<IndexFile> replacing(List<IndexFile> old, @Nullable IndexFile file) {
-        List<IndexFile> files = new ArrayList<>(state.files().list);
+        List<IndexFile> files = new ArrayList<>(state.index.files().list);
         int at = files.indexOf(old.getFirst());
         files.subList(at, at + old.size()).clear();
         if (file != null) {
@@ -455,7 +455,7 @@ public final class IndexMaintenance implements Closeable {
      * @throws IOException if the file stays lost
      */
     public void rebuild(String name, Replicas replicas) throws IOException {
-        IndexFile old = state.files().list.stream()
+        IndexFile old = state.index.files().list.stream()
                 .filter(file -> file.name.equals(name))
                 .findFirst()
                 .orElse(null);
@@ -514,10 +514,10 @@ public final class IndexMaintenance implements Closeable {
     }
 
     private void swap(IndexFile old, @Nullable IndexFile file) throws IOException {
-        if (!state.files().list.contains(old)) {
+        if (!state.index.files().list.contains(old)) {
             return;
         }
-        var candidate = new IndexFiles(directory, replacing(List.of(old), file), state.files().endLsn);
+        var candidate = new IndexFiles(directory, replacing(List.of(old), file), state.index.files().endLsn);
         List<LogState> logs = new ArrayList<>();
         for (Iterator<LogState> all = state.byId.storedInOrder(0); all.hasNext(); ) {
             LogState log = all.next();
@@ -587,7 +587,9 @@ public final class IndexMaintenance implements Closeable {
     }
 
     private Stream<IndexFile> currentLost() {
-        return lost.isEmpty() ? Stream.empty() : state.files().list.stream().filter(lost::contains);
+        return lost.isEmpty()
+                ? Stream.empty()
+                : state.index.files().list.stream().filter(lost::contains);
     }
 
     /**
@@ -597,7 +599,7 @@ public final class IndexMaintenance implements Closeable {
      * @param pace is told the number of bytes after each read, and may block or throw
      */
     public void verify(String name, IntConsumer pace) {
-        try (IndexFiles pinned = state.pinFiles()) {
+        try (IndexFiles pinned = state.index.pinFiles()) {
             for (IndexFile layer : state.images.layers.files()) {
                 if (layer.name.equals(name) && !directory.verify(layer, pace)) {
                     wake.run();

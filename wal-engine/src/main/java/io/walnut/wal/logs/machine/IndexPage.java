@@ -96,11 +96,12 @@ public record IndexPage(List<Entry> entries, Position next, long lastLsn) {
                 Position start = log.id == request.after.logId ? request.after : new Position(log.id, 0, 0);
                 next = searched++ == Threshold.INDEX_STEP_BATCHES.or(MAX_LOGS)
                         ? start
-                        : state.readStored(log.id, view -> readLog(view, request, start, entries))
+                        : state.index
+                                .readStored(log.id, view -> readLog(view, request, start, entries))
                                 .orElse(Position.END);
             }
         }
-        return new IndexPage(entries, next, state.begunLsn());
+        return new IndexPage(entries, next, state.applied.begunLsn());
     }
 
     /** Returns where to continue, or {@link Position#END} if the log has no more batches in the range. */

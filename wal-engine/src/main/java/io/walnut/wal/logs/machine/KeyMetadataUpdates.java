@@ -5,17 +5,18 @@ import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.LogsById;
 import java.util.Map;
 import java.util.function.UnaryOperator;
 
 /** Keeps the {@link KeyMetadata} of each log in step with the commands. Used by the applying thread. */
-record KeyMetadataUpdates(LogStateMachine state) {
+record KeyMetadataUpdates(Applied applied, LogsById byId, TopicTable topicTable) {
     /** @param homeSize see {@code KeyChecks} */
     void appended(LogState log, int homeSize, Result.Appended batch) {
         if (!tracks(log)) {
             return;
         }
-        LogState first = state.topics().firstOf(log);
+        LogState first = topicTable.firstOf(log);
         KeyMetadata keys = log.keyMetadata();
         int size = first == null ? 1 : first.topic().partitions();
         if (first != null && size > 1) {
@@ -32,7 +33,7 @@ record KeyMetadataUpdates(LogStateMachine state) {
      * @param end the offset after the last of them, or 0 for a trim
      */
     void forgetting(LogState log, long end) {
-        update(log, keys -> keys.withForgotten(state.begunLsn(), end));
+        update(log, keys -> keys.withForgotten(applied.begunLsn(), end));
     }
 
     /** Changes the settings of an existing log. */
@@ -44,7 +45,7 @@ record KeyMetadataUpdates(LogStateMachine state) {
         }
         synchronized (log) {
             log.configure(changes);
-            if (state.version() >= StateVersion.KEY_VERSIONS
+            if (applied.version() >= StateVersion.KEY_VERSIONS
                     && before.compactByKey() != after.compactByKey()
                     && log.startOffset() < log.endOffset()) {
                 log.setKeyMetadata(log.keyMetadata().withSwitchAt(log.endOffset()));
@@ -53,7 +54,7 @@ record KeyMetadataUpdates(LogStateMachine state) {
         if (!before.findsKeys() && after.findsKeys()) { // records may have come and gone unnoticed
             moved(log);
             endVersions(log);
-            LogState first = state.topics().firstOf(log);
+            LogState first = topicTable.firstOf(log);
             if (first != null) {
                 endVersions(first);
             }
@@ -72,17 +73,17 @@ record KeyMetadataUpdates(LogStateMachine state) {
     }
 
     void endVersions(LogState log) {
-        update(log, keys -> keys.withGeneration(state.begunLsn()));
+        update(log, keys -> keys.withGeneration(applied.begunLsn()));
     }
 
     private void update(LogState log, UnaryOperator<KeyMetadata> change) {
         if (tracks(log)) {
-            state.byId.beforeChange(log);
+            byId.beforeChange(log);
             log.setKeyMetadata(change.apply(log.keyMetadata()));
         }
     }
 
     private boolean tracks(LogState log) {
-        return state.version() >= StateVersion.KEY_VERSIONS && log.policy().findsKeys();
+        return applied.version() >= StateVersion.KEY_VERSIONS && log.policy().findsKeys();
     }
 }

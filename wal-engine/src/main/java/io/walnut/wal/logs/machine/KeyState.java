@@ -20,13 +20,17 @@ final class KeyState {
     final IdempotencyKeys idempotency;
     final KeyMetadataUpdates metadata;
     final FormerNames formerNames;
-    private final LogStateMachine state;
+    private final Applied applied;
+    private final Catalog catalog;
+    private final TopicTable topicTable;
 
-    KeyState(LogStateMachine state) {
-        this.state = state;
-        idempotency = new IdempotencyKeys(state);
-        metadata = new KeyMetadataUpdates(state);
-        formerNames = new FormerNames(state);
+    KeyState(Applied applied, StateClock clock, Catalog catalog, TopicTable topicTable) {
+        this.applied = applied;
+        this.catalog = catalog;
+        this.topicTable = topicTable;
+        idempotency = new IdempotencyKeys(clock, catalog, topicTable);
+        metadata = new KeyMetadataUpdates(applied, catalog.byId, topicTable);
+        formerNames = new FormerNames(applied);
     }
 
     /**
@@ -41,7 +45,7 @@ final class KeyState {
         if (key == null && condition == null && versions == null) {
             return null;
         }
-        AppendOutcome other = log.check(item, state.version());
+        AppendOutcome other = log.check(item, applied.version());
         if (other instanceof Result.Appended) {
             return null;
         }
@@ -53,7 +57,7 @@ final class KeyState {
         if (outcome != null || other != null) {
             return outcome;
         }
-        LogState first = state.topics().firstOf(log);
+        LogState first = topicTable.firstOf(log);
         outcome = versions == null ? null : writes.check(log, versions, first == null ? 0 : scopeOf(first));
         if (outcome != null || condition == null) {
             return outcome;
@@ -61,13 +65,13 @@ final class KeyState {
         return topic == null || first == null
                 ? writes.check(log, condition, log.id, log, false)
                 : writes.check(
-                        log, condition, scopeOf(first), state.byId.get(topic.foundLogId()), topic.foundElsewhere());
+                        log, condition, scopeOf(first), catalog.byId.get(topic.foundLogId()), topic.foundElsewhere());
     }
 
     void appended(LogState log, AppendItem item, Result.Appended outcome) {
         metadata.appended(log, item.keys().homeSize(), outcome);
         if (writes.records(log)) {
-            LogState first = state.topics().firstOf(log);
+            LogState first = topicTable.firstOf(log);
             writes.appended(item, first == null ? new long[] {log.id} : new long[] {log.id, scopeOf(first)});
         }
         idempotency.appended(log, item, outcome);

@@ -7,6 +7,7 @@ import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.LogsById;
 import io.walnut.wal.logs.state.ProducerState;
 import java.util.Iterator;
 import java.util.List;
@@ -15,15 +16,21 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads what the logs of a state remember about their producers. Does no I/O. Thread-safe. */
 public final class KnownProducers {
-    private final LogStateMachine state;
+    private final StateClock clock;
+    private final LogsById byId;
+    private final ReturnedLogs returned;
+    private final DeletedLogs deletedLogs;
 
-    KnownProducers(LogStateMachine state) {
-        this.state = state;
+    KnownProducers(StateClock clock, LogsById byId, ReturnedLogs returned, DeletedLogs deletedLogs) {
+        this.clock = clock;
+        this.byId = byId;
+        this.returned = returned;
+        this.deletedLogs = deletedLogs;
     }
 
     /** Returns what a log expects next from a producer. Empty if the log does not exist or does not know the producer. */
     public Optional<ProducerPosition> position(long logId, long producerId) {
-        LogState log = state.byId.get(logId);
+        LogState log = byId.get(logId);
         return log == null
                 ? Optional.empty()
                 : log.readProducers(producers -> Optional.ofNullable(producers.get(producerId))
@@ -54,23 +61,23 @@ public final class KnownProducers {
             return reusesEarlierSequence(item);
         }
         // Later batches of the same entry may have pushed the repeated one out of the producer's window.
-        LogState log = state.byId.stored(item.logId());
+        LogState log = byId.stored(item.logId());
         return log != null && precedesReturn(log, repeated.firstOffset(), repeated.timestampMs());
     }
 
     /** Returns whether the item has a sequence that its producer used before the log may have been undeleted or restored. */
     public boolean reusesEarlierSequence(Command.AppendItem item) {
-        LogState log = state.byId.stored(item.logId());
+        LogState log = byId.stored(item.logId());
         return log != null
                 && batchAt(log, item.producerId(), item.producerEpoch(), item.sequence())
                         .filter(batch -> precedesReturn(
-                                log, batch.offset(), state.rewinds().visible(batch.timestampMs())))
+                                log, batch.offset(), clock.rewinds().visible(batch.timestampMs())))
                         .isPresent();
     }
 
     /** A log that has returned has ended the item's epoch, and no other instance of the producer has begun the next one. */
     private boolean hasEndedAtReturn(Command.AppendItem item) {
-        LogState log = state.byId.stored(item.logId());
+        LogState log = byId.stored(item.logId());
         return log != null
                 && !item.transactional()
                 && log.readProducers(producers -> {
@@ -87,16 +94,16 @@ public final class KnownProducers {
     }
 
     private boolean precedesReturn(LogState log, long offset, long appendedMs) {
-        return offset < log.returnOffset() || state.returned.mayHaveReturnedSince(log, offset, appendedMs);
+        return offset < log.returnOffset() || returned.mayHaveReturnedSince(log, offset, appendedMs);
     }
 
     /** Returns whether the log may have got the record with this sequence under another name, so that it cannot resolve that record. */
     public boolean mayBeOfFormerName(long logId, long producerId, int epoch, long sequence) {
-        LogState log = state.byId.get(logId);
+        LogState log = byId.get(logId);
         return log != null
                 && batchAt(log, producerId, epoch, sequence)
-                        .filter(batch -> state.returned.mayHaveReturnedSince(
-                                log, batch.offset(), state.rewinds().visible(batch.timestampMs())))
+                        .filter(batch -> returned.mayHaveReturnedSince(
+                                log, batch.offset(), clock.rewinds().visible(batch.timestampMs())))
                         .isPresent();
     }
 
@@ -105,10 +112,10 @@ public final class KnownProducers {
      * count, because they use the same epochs in every log. Scans all logs if any is deleted.
      */
     public boolean mayBeInDeletedLog(String name, long producerId, int epoch, long sequence) {
-        if (state.deletedLogs().oldestMs().isEmpty()) {
+        if (deletedLogs.oldestMs().isEmpty()) {
             return false;
         }
-        for (Iterator<LogState> logs = state.byId.storedInOrder(0); logs.hasNext(); ) {
+        for (Iterator<LogState> logs = byId.storedInOrder(0); logs.hasNext(); ) {
             LogState log = logs.next();
             if (log.deletion() != null
                     && log.name().equals(name)
@@ -135,14 +142,14 @@ public final class KnownProducers {
 
     /** Returns the producers that a log remembers, beginning with the one that was used least recently. */
     public List<ProducerInfo> of(long logId) {
-        LogState log = state.byId.get(logId);
+        LogState log = byId.get(logId);
         return log == null
                 ? List.of()
                 : log.readProducers(producers -> producers.all().stream()
                         .map(known -> new ProducerInfo(
                                 new ProducerEpoch(known.id, known.epoch),
                                 known.nextSequence,
-                                known.lastAppendMs() < 0 ? -1 : state.rewinds().visible(known.lastAppendMs())))
+                                known.lastAppendMs() < 0 ? -1 : clock.rewinds().visible(known.lastAppendMs())))
                         .toList());
     }
 }

@@ -24,7 +24,7 @@ public final class LargestLogs {
             long least = largest.size() < limit ? 0 : largest.element().bytes;
             long bytes = log.mostLocalBytes();
             if (bytes > least && log.policy().compactByKey()) {
-                bytes = state.read(log.id, LargestLogs::withoutCompacted).orElse(0L);
+                bytes = state.index.read(log.id, LargestLogs::withoutCompacted).orElse(0L);
             }
             if (bytes > least) {
                 largest.add(new LocalSize(log.name(), bytes));

@@ -39,14 +39,14 @@ public record LogExport(LogStateMachine state) {
         LogState source = Objects.requireNonNull(state.byId.get(logId));
         var copy = new LogState(source.id, LogsByName.bytes(source.name()), 0);
         copy.restore(source.startOffset(), source.endOffset(), 0);
-        copy.adopt(source, state.rewinds()::visible, 1);
+        copy.adopt(source, state.clock.rewinds()::visible, 1);
         copy.setKeyScopes(source.keyScopes().isEmpty() ? List.of(source.id) : source.keyScopes());
         // The copy may get a former name, now or later, and does not know that it had one. See ReturnedLogs.
         boolean wasRenamed = !source.originalName().isEmpty();
         copy.restartProducers(
                 producer -> (renames || producer.nextSequence == 0)
                         && (wasRenamed || state.returned.precedesSwitch(producer)),
-                producer -> !state.transactions.knows(producer.id));
+                producer -> !state.transactionTable.knows(producer.id));
         copy.configure(changes);
         copy.queues().values().forEach(queue -> queue.configure(mapped(queue.settings(), deadLetterLog)));
         TopicState topic = source.topic().withSettings(changes);
@@ -80,12 +80,12 @@ public record LogExport(LogStateMachine state) {
 
     /** Returns the first appends that are in the heap, oldest first. The others are in {@link Keys#idempotencyLog}. */
     public List<FirstAppend> recentKeys() {
-        return state.keys.idempotency.recent();
+        return state.keyState.idempotency.recent();
     }
 
     /** Converts the times of a first append for {@link Command.ImportKeys}. */
     public FirstAppend visible(FirstAppend stored) {
-        long timeMs = state.rewinds().visible(stored.timestampMs());
+        long timeMs = state.clock.rewinds().visible(stored.timestampMs());
         return new FirstAppend(
                 stored.id(),
                 stored.contentHash(),

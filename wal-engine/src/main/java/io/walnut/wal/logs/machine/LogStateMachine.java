@@ -3,10 +3,8 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.AccessTable;
 import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.HeapUsage;
-import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
-import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.NameChange;
@@ -14,12 +12,9 @@ import io.walnut.wal.logs.NewerCommandException;
 import io.walnut.wal.logs.NewerImageException;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
-import io.walnut.wal.logs.Result.Rejection;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.StateVersion;
-import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.UnsupportedCommandException;
-import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.Alter;
@@ -40,37 +35,20 @@ import io.walnut.wal.logs.command.Command.Seal;
 import io.walnut.wal.logs.command.Command.Transaction;
 import io.walnut.wal.logs.command.Command.Trim;
 import io.walnut.wal.logs.command.Command.Upgrade;
-import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.image.Image;
 import io.walnut.wal.logs.image.ImageCapture;
 import io.walnut.wal.logs.image.ImageReader;
 import io.walnut.wal.logs.image.Images;
 import io.walnut.wal.logs.image.LogIds;
-import io.walnut.wal.logs.index.Chunk;
-import io.walnut.wal.logs.index.FiledBatches;
 import io.walnut.wal.logs.index.IndexFiles;
-import io.walnut.wal.logs.index.LogBatches;
-import io.walnut.wal.logs.state.CursorState;
-import io.walnut.wal.logs.state.DueLogs;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
-import io.walnut.wal.logs.state.LogsByName;
-import io.walnut.wal.logs.state.NeededLsns;
-import io.walnut.wal.logs.state.PendingMarks;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
-import java.util.Queue;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Function;
-import java.util.function.LongFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -91,50 +69,67 @@ public final class LogStateMachine {
 
     private static final Logger LOG = LoggerFactory.getLogger(LogStateMachine.class);
 
-    final LogsByName byName = new LogsByName();
+    // A part uses only parts above it, and gets only those that it needs.
+    final Applied applied = new Applied();
+    final StateClock clock = new StateClock();
+    final Listeners listeners = new Listeners(applied);
     final Images images = new Images();
     final LogsById byId = new LogsById(images);
-    final NeededLsns needed = new NeededLsns();
-    private final Logs logs = new Logs(this);
-    private final TopicTable topics = new TopicTable(this);
-    final TopicCommands topicCommands = new TopicCommands(this);
-    final TopicCursors topicCursors = new TopicCursors(this, topicCommands);
-    final CursorCommands cursors = new CursorCommands(byId, this);
-    final QueueCommands queues = new QueueCommands(byId, cursors, topicCursors::queueConfigured);
-    final AtomicLong batchesInHeap = new AtomicLong();
+    final Catalog catalog = new Catalog(byId, clock);
+    private final Schedules schedules = new Schedules(byId);
+    final IndexState index = new IndexState(byId, schedules, listeners);
     private final AccessTable access = new AccessTable();
-    final TransactionTable transactions = new TransactionTable(this);
-    final KeyState keys = new KeyState(this);
-    private final BatchCommands batches = new BatchCommands(this, needed, cursors, transactions, keys, batchesInHeap);
-    final RecentCreations creations = new RecentCreations();
-    private final SeriesCommands series = new SeriesCommands(this, topicCommands);
-    final DueLogs retentionDue = new DueLogs(byId);
-    final DueLogs compactionDue = new DueLogs(byId);
-    final DueLogs deadLetters = new DueLogs(byId);
-    private final ArchiveIndex archive = new ArchiveIndex(this);
-    private final DeletedLogs deleted = new DeletedLogs(this);
-    private final RestoreCommands restores = new RestoreCommands(this);
-    final ReturnedLogs returned = new ReturnedLogs(this);
     private final BackupMarks backups = new BackupMarks();
-    private final List<Listener> listeners = new CopyOnWriteArrayList<>();
+    private final TopicTable topicTable = new TopicTable(applied, catalog);
+    final TransactionTable transactionTable = new TransactionTable(applied, clock, catalog, index);
+    final KeyState keyState = new KeyState(applied, clock, catalog, topicTable);
+    final ReturnedLogs returned = new ReturnedLogs(applied, clock, transactionTable);
+    private final CursorCommands cursorCommands = new CursorCommands(applied, clock, byId);
+    private final QueueCommands queueCommands = new QueueCommands(byId, cursorCommands, this::queueConfigured);
+    private final TopicCommands topicCommands = new TopicCommands(
+            applied, clock, catalog, topicTable, transactionTable, keyState, cursorCommands, queueCommands);
+    private final TopicCursors topicCursors =
+            new TopicCursors(catalog, topicTable, cursorCommands, queueCommands, topicCommands);
+    private final ArchiveIndex archive = new ArchiveIndex(applied, clock, catalog, schedules, index);
+    private final DeletedLogs deletedLogs = new DeletedLogs(clock, catalog, index, returned, archive);
+    private final TrimCommands trims = new TrimCommands(applied, clock, byId, index, keyState, topicCommands, archive);
+    private final DeleteCommands deletes = new DeleteCommands(
+            applied, clock, listeners, catalog, topicTable, keyState, returned, topicCommands, deletedLogs, trims);
+    private final Publishing publishing =
+            new Publishing(applied, catalog, topicTable, keyState, returned, topicCommands, deletes);
+    private final Undeletes undeletes =
+            new Undeletes(clock, listeners, cursorCommands, queueCommands, deletedLogs, deletes, publishing);
+    private final RestoreCommands restores =
+            new RestoreCommands(applied, clock, catalog, index, cursorCommands, publishing);
+    private final LogCommands logCommands =
+            new LogCommands(clock, catalog, keyState, cursorCommands, topicCommands, topicCursors);
+    private final SeriesCommands series =
+            new SeriesCommands(listeners, catalog, topicTable, keyState, topicCommands, trims, deletes);
+    private final BatchCommands batchCommands = new BatchCommands(
+            applied,
+            byId,
+            index,
+            transactionTable,
+            keyState,
+            cursorCommands,
+            queueCommands,
+            topicCommands,
+            topicCursors);
+
+    // The views, for readers.
+    private final Logs logs = new Logs(clock, catalog, index, keyState, archive, deletedLogs);
+    private final Batches batches = new Batches(clock, images, byId, index);
+    private final KnownProducers producers = new KnownProducers(clock, byId, returned, deletedLogs);
+    private final Transactions transactions = new Transactions(clock, byId, transactionTable);
+    private final Keys keys = new Keys(clock, byId, keyState, logs);
+    private final Retention retention = new Retention(applied, clock, byId, schedules, index);
+    private final Compactions compactions = new Compactions(clock, byId, schedules, index, logs, batches, transactions);
+    private final Queues queues = new Queues(clock, byId, schedules, this::heapUsage);
+    private final Backlogs backlogs =
+            new Backlogs(clock, byId, this::heapUsage, archive, logs, batches, retention, queues);
+
     private final Violations violations = new Violations(LogStateMachine::report);
 
-    /** The logs with pending removals, each once. Includes deleted ones. */
-    final Queue<LogState> withRemovals = new LinkedBlockingQueue<>();
-
-    /** Replaced under the monitor of this object, so that a capture has either the new files, or preserves what moves to them. */
-    private volatile IndexFiles files = new IndexFiles(null, List.of(), 0);
-
-    private volatile long heapLimit = Long.MAX_VALUE;
-    private volatile Runnable wakeMaintenance = () -> {};
-    private volatile long nextLsn; // all commands below it have been applied completely
-    private volatile long begunLsn = -1; // of the last command that may have had an effect
-    private long nextLogId = 1; // used only by the applying thread
-    private volatile long lastTimestampMs; // as stored; see Rewinds
-    private volatile Rewinds rewinds = Rewinds.NONE;
-    private volatile int version = 1;
-    private volatile long catalogVersion;
-    private long otherCatalogChanges; // used only by the applying thread
     private boolean lacksLayers; // from the loading of an image with layers until the maintenance is attached
 
     /** If the time of the logs is ahead by less than this, it is not rewound, but stands still until the clock has caught up. */
@@ -159,16 +154,11 @@ public final class LogStateMachine {
     }
 
     public void addListener(Listener listener) {
-        listeners.add(listener);
+        listeners.all.add(listener);
     }
 
     public void removeListener(Listener listener) {
-        listeners.remove(listener);
-    }
-
-    void announce(NameChange.Kind kind, String name, int partitions) {
-        var change = new NameChange(begunLsn, kind, name, partitions);
-        listeners.forEach(listener -> listener.nameChanged(change));
+        listeners.all.remove(listener);
     }
 
     /**
@@ -177,30 +167,22 @@ public final class LogStateMachine {
      * @throws UnsupportedCommandException if the command needs a later release
      */
     public Result apply(long lsn, ByteBuffer command) {
-        begunLsn = lsn;
+        applied.begin(lsn);
         Result result = execute(lsn, command);
-        nextLsn = lsn + 1;
-        updateCatalogVersion();
+        applied.setNextLsn(lsn + 1);
+        catalog.updateCatalogVersion(logs.size());
         for (LogState log : byId.changed) {
-            violations.in(log, changed -> checkBounds(changed, violations));
-            reschedule(log);
-            for (Listener listener : listeners) {
-                listener.changed(log.id);
-            }
+            violations.in(log, changed -> catalog.checkBounds(changed, violations));
+            schedules.changed(log);
+            listeners.changed(log.id);
         }
         byId.changed.clear();
-        violations.checkWithin(batchesInHeap.get(), 0, Long.MAX_VALUE, "the batches in the heap are counted");
+        violations.checkWithin(index.batchesInHeap.get(), 0, Long.MAX_VALUE, "the batches in the heap are counted");
         byId.heap.checkBounds(violations);
-        if (version >= StateVersion.INDEX_FILES && batchesInHeap.get() >= heapLimit) {
-            wakeMaintenance.run();
+        if (version() >= StateVersion.INDEX_FILES) {
+            index.wakeIfFull();
         }
         return result;
-    }
-
-    /** Checks what is cheap enough to check after each change of a log. */
-    void checkBounds(LogState log, Violations found) {
-        found.checkWithin(log.id, 1, nextLogId - 1, "the id of a log has been assigned");
-        log.checkBounds(found, lastTimestampMs);
     }
 
     /**
@@ -225,110 +207,92 @@ public final class LogStateMachine {
                 violation.details());
     }
 
-    private void updateCatalogVersion() {
-        long created = nextLogId - 1;
-        catalogVersion = created + (created - logs().size()) + otherCatalogChanges;
-    }
-
-    /**
-     * Raises the catalog version after a change of names other than a creation or deletion. The change may have brought back up to {@code
-     * logs} logs.
-     */
-    void namesChanged(int logs) {
-        otherCatalogChanges += logs + 1;
-    }
-
-    private void reschedule(LogState log) {
-        if (log.hasExtras()) { // otherwise it has no settings
-            retentionDue.changed(log.id);
-            compactionDue.changed(log.id);
-            deadLetters.changed(log.id);
-            archive.due.changed(log.id);
-            archive.pagingDue.changed(log.id);
-        }
-    }
-
     private Result execute(long lsn, ByteBuffer command) {
         try {
             Command decoded = Command.decode(command);
-            if (decoded.stateVersion() > version) { // the image could not hold its effects
+            if (decoded.stateVersion() > version()) { // the image could not hold its effects
                 throw new MalformedException("the command needs version " + decoded.stateVersion() + " of the state");
             }
             Result result = switch (decoded) {
                 case Create(long timestampMs, String name, LogSettings settings) ->
-                    create(timestampMs, name, 0, LogPolicy.NONE.values(settings));
+                    logCommands.create(timestampMs, name, 0, LogPolicy.NONE.values(settings));
                 case Seal(String name, long logId) ->
-                    withLog(name, logId, log -> {
+                    catalog.withLog(name, logId, log -> {
                         log.seal();
-                        return done(log);
+                        return Results.done(log);
                     });
                 case Trim(String name, long logId, long beforeOffset) ->
-                    withLog(name, logId, log -> trim(log, beforeOffset));
-                case Delete(String name, long logId) -> withLog(name, logId, this::deleteAlone);
+                    catalog.withLog(name, logId, log -> trims.trim(log, beforeOffset));
+                case Delete(String name, long logId) -> catalog.withLog(name, logId, deletes::deleteAlone);
                 case Alter(String name, long logId, LogSettings settings) ->
-                    withLog(name, logId, log -> {
+                    catalog.withLog(name, logId, log -> {
                         log.alter(settings);
-                        return done(log);
+                        return Results.done(log);
                     });
-                case Fence(String name, long logId, long epoch) -> withLog(name, logId, log -> fence(log, epoch));
+                case Fence(String name, long logId, long epoch) ->
+                    catalog.withLog(name, logId, log -> topicCommands.fence(log, epoch));
                 case CommitCursor commit ->
-                    withLog(commit.name(), commit.logId(), log -> commit(log, commit.cursor(), commit.offset()));
-                case Append append -> batches.append(lsn, append, advanceTime(append.timestampMs()));
+                    catalog.withLog(
+                            commit.name(),
+                            commit.logId(),
+                            log -> logCommands.commit(log, commit.cursor(), commit.offset()));
+                case Append append -> batchCommands.append(lsn, append, clock.advanceTime(append.timestampMs()));
                 case Upgrade(long to) -> upgrade(to);
                 case Transaction transaction ->
-                    batches.transaction(lsn, transaction, advanceTime(transaction.timestampMs()));
-                case OpenProducer open -> batches.open(open);
-                case ResolveProducer resolve -> batches.resolve(resolve);
+                    batchCommands.transaction(lsn, transaction, clock.advanceTime(transaction.timestampMs()));
+                case OpenProducer open -> batchCommands.open(open);
+                case ResolveProducer resolve -> batchCommands.resolve(resolve);
                 case Lease lease -> {
-                    Result leased = cursors.lease(lsn, lease);
+                    Result leased = cursorCommands.lease(lsn, lease);
                     if (lease.wholeTopic() && leased instanceof Result.Leased) {
                         topicCursors.extendToTopic(Objects.requireNonNull(byId.get(lease.logId())), lease.cursor());
                     }
                     yield leased;
                 }
-                case Command.Redeliver redeliver -> new Redeliveries(byId, cursors).apply(redeliver);
+                case Command.Redeliver redeliver -> new Redeliveries(byId, cursorCommands).apply(redeliver);
                 case Command.UseQueues use -> {
                     // Advance the time, so that a rewind follows if this timestamp came from a clock that was ahead.
-                    long _ = advanceTime(use.timestampMs());
-                    yield queues.apply(use, version);
+                    long _ = clock.advanceTime(use.timestampMs());
+                    yield queueCommands.apply(use, version());
                 }
-                case Configure configure -> configure(configure);
+                case Configure configure -> logCommands.configure(configure);
                 case Command.CreateSeries create -> series.create(create);
                 case Command.GrowSeries grow -> series.grow(grow);
                 case Command.ConfigureSeries configure -> {
-                    keys.configured(configure.changes());
+                    keyState.configured(configure.changes());
                     yield series.configure(configure);
                 }
                 case Command.DeleteSeries delete -> series.delete(delete.series());
                 case Command.TrimSeries trim -> series.trim(trim);
-                case Command.Supersede supersede -> supersede(supersede);
+                case Command.Supersede supersede -> trims.supersede(supersede);
                 case Command.SoftDelete delete -> {
-                    long nowMs = advanceTime(delete.timestampMs());
-                    yield series.withLogs(delete.series(), logs -> deleted.softDelete(logs, delete, nowMs));
+                    long nowMs = clock.advanceTime(delete.timestampMs());
+                    yield series.withLogs(delete.series(), found -> deletes.softDelete(found, delete, nowMs));
                 }
-                case Command.Undelete undelete -> undelete(undelete);
-                case Command.Purge purge -> deleted.purge(purge);
+                case Command.Undelete undelete -> undeletes.apply(undelete);
+                case Command.Purge purge -> deletes.purge(purge);
                 case Command.MarkBackup(BackupMark mark) -> backups.apply(lsn, mark);
                 case Command.Import imported ->
-                    restores.importBatches(lsn, imported, advanceTime(imported.timestampMs()));
+                    restores.importBatches(lsn, imported, clock.advanceTime(imported.timestampMs()));
                 case Command.ImportState part -> restores.importState(part);
-                case Command.ImportKeys imported -> keys.idempotency.importKeys(imported.keys());
+                case Command.ImportKeys imported -> keyState.idempotency.importKeys(imported.keys());
                 case Command.FinishRestore finish ->
-                    series.withLogs(finish.series(), logs -> restores.finish(logs, finish));
+                    series.withLogs(finish.series(), found -> restores.finish(found, finish));
                 case Command.DeclareTopic declare ->
-                    series.withLogs(declare.series(), logs -> topicCommands.declare(logs, declare.declared()));
+                    series.withLogs(declare.series(), found -> topicCommands.declare(found, declare.declared()));
                 case Command.FenceTopic fence ->
-                    series.withLogs(fence.series(), logs -> topicCommands.fence(logs, fence.epoch()));
+                    series.withLogs(fence.series(), found -> topicCommands.fence(found, fence.epoch()));
                 case Command.ConfigureTopicQueue configure ->
-                    series.withLogs(configure.series(), logs -> topicCursors.configure(logs, configure));
+                    series.withLogs(configure.series(), found -> topicCursors.configure(found, configure));
                 case Command.MoveTopicCursor move ->
-                    series.withLogs(move.series(), logs -> topicCursors.move(logs, move));
-                case Command.InitTransactions init -> transactions.init(init, advanceTime(init.timestampMs()));
-                case Command.JoinTransaction join -> transactions.join(join, advanceTime(join.timestampMs()));
-                case Command.PinTransaction pin -> transactions.pin(pin);
-                case Command.EndTransaction end -> transactions.end(end, advanceTime(end.timestampMs()));
+                    series.withLogs(move.series(), found -> topicCursors.move(found, move));
+                case Command.InitTransactions init ->
+                    transactionTable.init(init, clock.advanceTime(init.timestampMs()));
+                case Command.JoinTransaction join -> transactionTable.join(join, clock.advanceTime(join.timestampMs()));
+                case Command.PinTransaction pin -> transactionTable.pin(pin);
+                case Command.EndTransaction end -> transactionTable.end(end, clock.advanceTime(end.timestampMs()));
                 case Command.ExpireTransactions expire ->
-                    transactions.expire(expire, advanceTime(expire.timestampMs()));
+                    transactionTable.expire(expire, clock.advanceTime(expire.timestampMs()));
                 case Command.ChangeAccess change -> {
                     access.change(change.changes());
                     yield Result.applied();
@@ -336,65 +300,40 @@ public final class LogStateMachine {
                 case Command.Archive added -> archive.apply(added);
                 case Command.SweepPacks sweep -> {
                     archive.table.sweep(sweep);
-                    deleted.sweep(sweep.timestampMs(), sweep.delayMs());
+                    deletedLogs.sweep(sweep.timestampMs(), sweep.delayMs());
                     yield Result.applied();
                 }
                 case Command.ChangePages pages -> {
                     archive.pages.apply(lsn, pages);
                     yield Result.applied();
                 }
-                case Command.ForgetDeletedLogs _ -> deleted.forgetAll();
-                case Command.SkipOffsets skip -> skip(skip);
+                case Command.ForgetDeletedLogs _ -> deletedLogs.forgetAll();
+                case Command.SkipOffsets skip -> logCommands.skip(skip);
                 case Command.AdoptPacks(String history) -> {
                     archive.table.adopt(history);
                     yield Result.applied();
                 }
-                case Expire expire -> expire(expire);
-                case Retain retain -> retain(retain);
-                case Compact compact -> compact(compact.logId(), compact);
+                case Expire expire -> trims.expire(expire);
+                case Retain retain -> trims.retain(retain);
+                case Compact compact -> trims.compact(compact);
                 case Rewind(long timestampMs) -> rewind(timestampMs);
                 case Command.ForgetProducers(long timestampMs, long idleMs, List<Long> logIds) -> {
-                    long nowMs = advanceTime(timestampMs); // first, because it may undo a rewind
-                    yield batches.forgetIdle(logIds, storedTime(timestampMs - idleMs), nowMs);
+                    long nowMs = clock.advanceTime(timestampMs); // first, because it may undo a rewind
+                    yield batchCommands.forgetIdle(logIds, clock.storedTime(timestampMs - idleMs), nowMs);
                 }
             };
-            return rewinds.visible(result);
+            return clock.rewinds().visible(result);
         } catch (NewerCommandException e) {
             throw new UnsupportedCommandException(lsn, String.valueOf(e.getMessage()));
         } catch (MalformedException e) {
-            return rejected(Reason.MALFORMED, String.valueOf(e.getMessage()));
+            return Results.rejected(Reason.MALFORMED, String.valueOf(e.getMessage()));
         } finally {
             byId.heap.settle();
         }
     }
 
-    /** No consumer could extend a lock while its log was deleted. */
-    private Result undelete(Command.Undelete undelete) {
-        if (undelete.timestampMs() == 0) {
-            return deleted.undelete(undelete);
-        }
-        long _ = advanceTime(undelete.timestampMs());
-        List<LogState> logs = deleted.logsOf(undelete.id());
-        Result result = deleted.undelete(undelete);
-        if (result instanceof Result.Done) {
-            logs.forEach(log -> queues.renewLocks(log, undelete.timestampMs()));
-        }
-        return result;
-    }
-
-    private Result skip(Command.SkipOffsets skip) {
-        LogState log = byId.forChange(skip.logId());
-        if (log == null) {
-            return rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + skip.logId());
-        }
-        if (skip.toOffset() < skip.fromOffset()
-                || skip.toOffset() > Command.SkipOffsets.MAX_OFFSET
-                || skip.newEpoch() < 0) {
-            return rejected(Reason.MALFORMED, "cannot apply " + skip);
-        }
-        Result.NotAppended refused = log.skip(skip);
-        topicCommands.epochReplaced(log);
-        return refused == null ? done(log) : new Result.Rejected(refused.rejection());
+    private void queueConfigured(LogState log, String queue) {
+        topicCursors.queueConfigured(log, queue);
     }
 
     private Result upgrade(long to) throws MalformedException {
@@ -403,350 +342,48 @@ public final class LogStateMachine {
                     "upgrade to version " + to + " of the state, this program supports " + StateVersion.latest();
             throw to < 1 ? new MalformedException(problem) : new NewerCommandException(problem);
         }
-        if (version == 1 && to > 1) {
+        if (version() == 1 && to > 1) {
             byId.changeAll(LogState::upgrade);
         }
-        if (version < StateVersion.STORED_TOPICS && to >= StateVersion.STORED_TOPICS) {
+        if (version() < StateVersion.STORED_TOPICS && to >= StateVersion.STORED_TOPICS) {
             topicCommands.adopt();
         }
-        if (version == StateVersion.WHOLE_RESTORES && to > version) {
+        if (version() == StateVersion.WHOLE_RESTORES && to > version()) {
             topicCommands.completeAll();
             returned.switched();
         }
-        boolean hadRereads = version >= StateVersion.REDELIVERIES;
-        version = Math.max(version, (int) to);
-        if (!hadRereads && version >= StateVersion.REDELIVERIES) {
-            cursors.rereadAll();
+        boolean hadRereads = version() >= StateVersion.REDELIVERIES;
+        applied.setVersion(Math.max(version(), (int) to));
+        if (!hadRereads && version() >= StateVersion.REDELIVERIES) {
+            cursorCommands.rereadAll();
         }
         return Result.applied();
     }
 
     /** Returns the version of the state, which says which commands may be used. */
     public int version() {
-        return version;
-    }
-
-    private Result create(long timestampMs, String name, long requestId, Map<Setting, Long> settings) {
-        Optional<String> problem = LogName.problem(name);
-        if (problem.isPresent()) {
-            return rejected(Reason.INVALID_NAME, problem.get());
-        }
-        LogState existing = byName.get(name);
-        if (existing != null) {
-            return exists(existing);
-        }
-        return topicCommands.refuseCreation(name, settings).orElseGet(() -> {
-            LogState log = newLog(name, timestampMs);
-            log.configure(topicCommands.settingsOfNew(name, settings));
-            creations.add(log.id, requestId);
-            topicCommands.publish(log);
-            return done(log);
-        });
-    }
-
-    /** Returns a log with the next id. Readers do not find it before {@link #publish}. */
-    LogState newLog(String name, long timestampMs) {
-        long _ = advanceTime(timestampMs);
-        return newLog(name);
-    }
-
-    /** Like {@link #newLog(String, long)}, at the present time of the logs. */
-    LogState newLog(String name) {
-        return new LogState(nextLogId++, LogsByName.bytes(name), lastTimestampMs);
-    }
-
-    /** Creates a log that is found only by the returned id. */
-    long createInternalLog(String name) {
-        LogState log = newLog(name);
-        byId.create(log);
-        return log.id;
-    }
-
-    /** Appends a batch without a producer to an internal log, and returns its offset. */
-    long appendInternal(LogState log, long lsn, int slot, Command.AppendItem item) {
-        long offset = log.endOffset();
-        var _ = log.append(lsn, slot, item, lastTimestampMs, version);
-        batchesInHeap.incrementAndGet();
-        needed.update(log);
-        return offset;
-    }
-
-    void publish(LogState log) {
-        byId.create(log);
-        byName.put(log);
-    }
-
-    static Result exists(LogState log) {
-        return rejected(Reason.LOG_EXISTS, "log '" + log.name() + "' already exists", log, 0);
-    }
-
-    private Result configure(Configure configure) {
-        if (configure.create()) {
-            return conflict(null, configure.changes())
-                    .orElseGet(() ->
-                            create(configure.timestampMs(), configure.name(), configure.logId(), configure.changes()));
-        }
-        keys.configured(configure.changes());
-        return withLog(
-                configure.name(),
-                configure.logId(),
-                log -> conflict(log, configure.changes()).orElseGet(() -> {
-                    keys.metadata.configure(log, configure.changes());
-                    return done(log);
-                }));
-    }
-
-    /** Refuses to compact a log that is archived, because each compaction would download all of it. A new log is null. */
-    static Optional<Result> conflict(@Nullable LogState log, Map<LogPolicy.Setting, Long> changes) {
-        LogPolicy policy = (log == null ? LogPolicy.NONE : log.policy()).with(changes);
-        return policy.compactByKey()
-                        && (policy.archives() || (log != null && !log.archived().isEmpty()))
-                ? Optional.of(
-                        rejected(
-                                Reason.SETTINGS_CONFLICT,
-                                "a log cannot be compacted by key while it has keep-local or archived records; choose one of the two"))
-                : Optional.empty();
-    }
-
-    /** Once batches may be in files, only {@link Retain} can enforce the limits on age and bytes. */
-    private Result expire(Expire expire) {
-        long nowMs = expire.timestampMs();
-        advanceProvisionalTime(nowMs);
-        for (long logId : expire.logIds()) {
-            LogState log = byId.forChange(logId);
-            if (log != null) {
-                long withinLimits = version < StateVersion.INDEX_FILES
-                        ? log.batches(files).offsetWithinLimits(nowMs, rewinds, retentionSkipsGaps())
-                        : 0;
-                expire(log, nowMs, log.dueOffset(withinLimits, retentionSkipsGaps()));
-            }
-        }
-        return Result.applied();
-    }
-
-    private Result retain(Retain retain) {
-        long nowMs = retain.timestampMs();
-        advanceProvisionalTime(nowMs);
-        boolean exactOnesHold = retain.logs().stream().allMatch(due -> {
-            LogState log = due.exactOffset() == Command.ANY_OFFSET ? null : byId.get(due.logId());
-            return log == null || dueOffset(log, due, nowMs) >= due.exactOffset();
-        });
-        for (Retain.Due due : retain.logs()) {
-            LogState log = byId.forChange(due.logId());
-            if (log != null) {
-                long exact = exactOnesHold ? due.exactOffset() : 0;
-                expire(log, nowMs, due.exactOffset() == Command.ANY_OFFSET ? dueOffset(log, due, nowMs) : exact);
-            }
-        }
-        return Result.applied();
-    }
-
-    private long dueOffset(LogState log, Retain.Due due, long nowMs) {
-        boolean holds = due.cutoffMs() == cutoffMs(log.settings(), nowMs, rewinds)
-                && due.maxBytes() == log.settings().maxBytes();
-        return log.dueOffset(holds ? due.beforeOffset() : 0, retentionSkipsGaps());
-    }
-
-    private void advanceProvisionalTime(long nowMs) {
-        if (rewinds.isProvisional(lastTimestampMs)) {
-            long _ = advanceTime(nowMs);
-        }
-    }
-
-    private void expire(LogState log, long nowMs, long beforeOffset) {
-        trimBefore(log, beforeOffset);
-        if (log.dueToBeSealed(nowMs, rewinds)) {
-            log.seal();
-        }
-    }
-
-    private Result compact(long logId, Compact compact) {
-        LogState log = byId.forChange(logId);
-        if (log == null) {
-            return rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
-        }
-        if (!log.policy().compactByKey()
-                || log.policy().keepDeletesMs() != compact.keepDeletesMs()
-                || log.policy().minCompactionLagMs() > compact.lagMs()) {
-            return rejected(Reason.MALFORMED, "log '" + log.name() + "' was altered meanwhile; compact it again");
-        }
-        if (compact.forgottenEnd() > 0) {
-            keys.metadata.forgetting(log, compact.forgottenEnd());
-        }
-        afterRemoval(log, log.compact(compact.compaction(), this::dropped));
-        return done(log);
-    }
-
-    private Result supersede(Command.Supersede supersede) {
-        LogState log = byId.forChange(supersede.logId());
-        if (log == null) {
-            return rejected(
-                    Reason.SERIES_CHANGED, "the partition with the id " + supersede.logId() + " has been deleted");
-        }
-        LogState trimmed = byId.forChange(supersede.trimmedId());
-        if (trimmed == null) {
-            return rejected(
-                    Reason.SERIES_CHANGED, "the partition with the id " + supersede.trimmedId() + " has been deleted");
-        }
-        int partition = LogName.partitionNumber(log.name());
-        // A value that another trim has removed does not wait for this one.
-        OffsetRanges unmarked = supersede.offsets().minus(log.superseded());
-        OffsetRanges ofOtherTrims =
-                supersede.offsets().minus(unmarked).minus(topicCommands.pendingIn(trimmed, partition));
-        trimmed.addPending(new PendingMarks.Mark(
-                supersede.trimOffset(), partition, supersede.offsets().minus(ofOtherTrims)));
-        log.supersede(supersede.offsets());
-        return done(log);
-    }
-
-    Result trim(LogState log, long beforeOffset) {
-        if (beforeOffset < 0 || beforeOffset > log.info().endOffset()) {
-            return beyondEnd("cannot trim log '" + log.name() + "' before offset " + beforeOffset, log);
-        }
-        trimBefore(log, beforeOffset);
-        return done(log);
-    }
-
-    private void trimBefore(LogState log, long offset) {
-        if (offset > log.startOffset()) {
-            keys.metadata.forgetting(log, 0);
-        }
-        removeBefore(log, offset);
-    }
-
-    Result deleteAlone(LogState log) {
-        return topicCommands.refuseDeletion(log).orElseGet(() -> {
-            keys.formerNames.add(log, topics().isReachedByCommonName(log));
-            topicCommands.leave(log);
-            announce(NameChange.Kind.DELETED_FOR_GOOD, log.name(), 0);
-            return delete(log);
-        });
-    }
-
-    Result delete(LogState log) {
-        Result result = done(log);
-        byName.remove(log);
-        log.setTopic(TopicState.SINGLE);
-        if (version >= StateVersion.DELETED_LOGS && !log.archived().isEmpty()) {
-            deleted.keep(log);
-        } else {
-            discard(log);
-        }
-        return result;
-    }
-
-    /** Removes a log that has no name any more. */
-    void discard(LogState log) {
-        byId.remove(log);
-        returned.forget(log);
-        removeBefore(log, log.endOffset());
-    }
-
-    /** Registers a log under its name, replacing any other log that had this name. */
-    void giveName(LogState log) {
-        Optional.ofNullable(byName.get(log.name())).ifPresent(byName::remove);
-        byName.put(log);
-    }
-
-    void abort(LogState log, long producerId) {
-        afterRemoval(log, log.abort(producerId, this::dropped));
-    }
-
-    private void removeBefore(LogState log, long offset) {
-        Extents before = log.archived();
-        topicCommands.marksReached(log, log.pendingMarks().reachedAt(offset));
-        afterRemoval(log, log.trim(offset, this::dropped));
-        archive.trimmed(before, log.startOffset());
-    }
-
-    void dropped(Chunk batch) {
-        batchesInHeap.decrementAndGet();
-        removed(batch);
-    }
-
-    void afterRemoval(LogState log, boolean becamePending) {
-        needed.update(log);
-        if (becamePending) {
-            withRemovals.add(log);
-            wakeMaintenance.run();
-        }
-    }
-
-    Result fence(LogState log, long epoch) {
-        if (log.writerEpoch() == Command.NO_EPOCH) {
-            transactions.fenceWriters(log, lastTimestampMs);
-        }
-        return log.fence(epoch)
-                ? done(log)
-                : rejected(
-                        Reason.FENCED,
-                        "log '" + log.name() + "' has a writer in epoch " + log.writerEpoch()
-                                + "; it cannot go back to epoch " + epoch,
-                        log,
-                        log.writerEpoch());
-    }
-
-    private Result commit(LogState log, String cursor, long offset) {
-        Optional<String> problem = LogName.problem(cursor);
-        if (problem.isPresent()) {
-            return rejected(Reason.INVALID_NAME, "cursor: " + problem.get());
-        }
-        if (offset < Command.NO_CURSOR || offset > log.info().endOffset()) {
-            return beyondEnd("cannot set cursor '" + cursor + "' of log '" + log.name() + "' to " + offset, log);
-        }
-        if (log.cursors().getOrDefault(cursor, CursorState.NEW).isLeased(timeMs())) {
-            return rejected(
-                    Reason.CURSOR_LEASED, "cursor '" + cursor + "' of log '" + log.name() + "' is leased", log, 0);
-        }
-        Result refused = log.queues().isEmpty()
-                ? null
-                : CursorCommands.refusal(log, log.withCursors(all -> all.checkQueue(cursor, offset, timeMs())));
-        if (refused != null) {
-            return refused;
-        }
-        CursorState before = log.cursors().get(cursor);
-        if (!log.commitCursor(cursor, offset)) {
-            return CursorCommands.tooMany(log);
-        }
-        cursors.moved(log, cursor, before, offset);
-        if (offset == Command.NO_CURSOR) {
-            topicCursors.removed(log.id, cursor);
-        }
-        return done(log);
-    }
-
-    /** Returns the timestamp to store for a command with this time. */
-    private long advanceTime(long timestampMs) {
-        Rewinds left = rewinds.at(lastTimestampMs, timestampMs);
-        rewinds = left;
-        long storedMs = Math.max(lastTimestampMs, left.stored(timestampMs));
-        lastTimestampMs = storedMs;
-        return storedMs;
+        return applied.version();
     }
 
     private Result rewind(long toMs) {
         if (toMs < timeMs()) {
-            if (rewinds.steps().size() == Rewinds.MAX) {
-                return rejected(
+            if (clock.rewinds().steps().size() == Rewinds.MAX) {
+                return Results.rejected(
                         Reason.MALFORMED, "the time was set back " + Rewinds.MAX + " times, which is the maximum");
             }
             var step = new Rewinds.Step(timeMs(), toMs);
-            rewinds = rewinds.then(step);
+            clock.rewind(step);
             byId.changeAll(log -> log.rewind(step));
-            keys.idempotency.rewind(step);
+            keyState.idempotency.rewind(step);
             backups.rewind(step);
-            retentionDue.allChanged();
-            compactionDue.allChanged();
-            deadLetters.allChanged();
-            archive.due.allChanged();
-            archive.pagingDue.allChanged();
+            schedules.allChanged();
         }
         return Result.applied();
     }
 
     /** Returns the time of the logs. No record has a later time, and no new record gets an earlier one. */
     public long timeMs() {
-        return rewinds.visible(lastTimestampMs);
+        return clock.timeMs();
     }
 
     /** Returns whether the time of the logs is more than a minute ahead of a clock. */
@@ -756,7 +393,7 @@ public final class LogStateMachine {
 
     /** Returns whether a {@link Rewind} to this time is due, and would be accepted by a state of version 3. */
     public boolean needsRewind(long nowMs) {
-        return isAheadOf(nowMs) && nowMs >= 0 && rewinds.steps().size() < Rewinds.MAX;
+        return isAheadOf(nowMs) && nowMs >= 0 && clock.rewinds().steps().size() < Rewinds.MAX;
     }
 
     /**
@@ -765,49 +402,13 @@ public final class LogStateMachine {
      * time, because it may undo the rewind itself.
      */
     public boolean needsTick(long nowMs) {
-        return rewinds.needsTick(lastTimestampMs, nowMs);
-    }
-
-    Result withLog(String name, long logId, Function<LogState, Result> change) {
-        Optional<String> problem = LogName.problem(name); // a valid name is short enough for the messages below
-        if (problem.isPresent()) {
-            return rejected(Reason.INVALID_NAME, problem.get());
-        }
-        LogState log = byName.get(name);
-        if (log == null) {
-            return rejected(Reason.LOG_NOT_FOUND, "there is no log '" + name + "'");
-        }
-        if (logId != Command.ANY_LOG && logId != log.id) {
-            return rejected(
-                    Reason.LOG_NOT_FOUND,
-                    "log '" + name + "' with the id " + logId + " was deleted; the log of that name now has the id "
-                            + log.id);
-        }
-        return change.apply(Objects.requireNonNull(byId.forChange(log.id)));
-    }
-
-    static Result done(LogState log) {
-        return new Result.Done(log.info());
-    }
-
-    static Result rejected(Reason reason, String message) {
-        return new Result.Rejected(new Rejection(reason, message, 0, 0, 0));
-    }
-
-    static Result rejected(Reason reason, String message, LogState log, long expected) {
-        LogInfo info = log.info();
-        return new Result.Rejected(new Rejection(reason, message, info.startOffset(), info.endOffset(), expected));
-    }
-
-    static Result beyondEnd(String what, LogState log) {
-        return rejected(
-                Reason.OFFSET_BEYOND_END, what + ": it ends at " + log.info().endOffset(), log, 0);
+        return clock.rewinds().needsTick(clock.lastTimestampMs(), nowMs);
     }
 
     /** Returns what the state holds in the heap. Takes constant time. */
     public HeapUsage heapUsage() {
         return byId.heap
-                .usage(batches().inHeap(), transactions.heapUsage())
+                .usage(batches().inHeap(), transactionTable.heapUsage())
                 .plusLogBytes(archive.table.heapBytes() + archive.pages.heapBytes() + access.heapBytes());
     }
 
@@ -816,39 +417,39 @@ public final class LogStateMachine {
     }
 
     public Batches batches() {
-        return new Batches(this);
+        return batches;
     }
 
     public KnownProducers producers() {
-        return new KnownProducers(this);
+        return producers;
     }
 
     public Transactions transactions() {
-        return new Transactions(this);
+        return transactions;
     }
 
     public Keys keys() {
-        return new Keys(this);
+        return keys;
     }
 
     public Retention retention() {
-        return new Retention(this);
+        return retention;
     }
 
     public Compactions compactions() {
-        return new Compactions(this);
+        return compactions;
     }
 
     public Queues queues() {
-        return new Queues(this);
+        return queues;
     }
 
     public Backlogs backlogs() {
-        return new Backlogs(this);
+        return backlogs;
     }
 
     public TopicTable topics() {
-        return topics;
+        return topicTable;
     }
 
     /** Returns the users and ACLs. Only commands may change them. */
@@ -875,66 +476,7 @@ public final class LogStateMachine {
 
     /** Returns the deleted logs that the state still has. */
     public DeletedLogs deletedLogs() {
-        return deleted;
-    }
-
-    long lastTimestampMs() {
-        return lastTimestampMs;
-    }
-
-    long catalogVersion() {
-        return catalogVersion;
-    }
-
-    Rewinds rewinds() {
-        return rewinds;
-    }
-
-    @Nullable
-    LogState log(String name) {
-        return byName.get(name);
-    }
-
-    long storedTime(long visibleMs) {
-        return rewinds.stored(visibleMs);
-    }
-
-    /** Looks at the batches of a log without a lock. Empty if the log does not exist. */
-    <T> Optional<T> read(long logId, Function<LogBatches, T> query) {
-        return read(logId, byId::get, query);
-    }
-
-    /** Runs a query on a log that may be one of the {@link DeletedLogs}. */
-    <T> Optional<T> readStored(long logId, Function<LogBatches, T> query) {
-        return read(logId, byId::stored, query);
-    }
-
-    <T> Optional<T> read(long logId, LongFunction<@Nullable LogState> logs, Function<LogBatches, T> query) {
-        while (true) {
-            try (IndexFiles pinned = pinFiles()) {
-                LogState log = logs.apply(logId);
-                LogBatches view = log == null ? null : log.batches(pinned);
-                if (view == null || logs.apply(logId) == null) { // a deletion trims the log, which readers must not see
-                    return Optional.empty();
-                }
-                if (pinned == files) { // otherwise the log may count on a file that came later
-                    return Optional.of(query.apply(view));
-                }
-            }
-        }
-    }
-
-    /**
-     * Returns whether the limits on records and bytes look past removed offsets, which aborts make necessary. Before version 3, every
-     * member must trim exactly as the earlier releases do.
-     */
-    boolean retentionSkipsGaps() {
-        return version >= StateVersion.INDEX_FILES;
-    }
-
-    /** Returns the stored time below which batches are too old, or 0 if their age has no limit. */
-    static long cutoffMs(LogSettings settings, long nowMs, Rewinds rewinds) {
-        return settings.maxAgeMs() > 0 ? rewinds.stored(nowMs - settings.maxAgeMs()) : 0;
+        return deletedLogs;
     }
 
     /** Writes an image of the state. Must not run at the same time as {@link #apply}. Does not close the stream. */
@@ -949,23 +491,23 @@ public final class LogStateMachine {
         if (lacksLayers) {
             throw new IllegalStateException("this state has no directory for its files");
         }
-        IndexFiles pinned = pinFiles();
+        IndexFiles pinned = index.pinFiles();
         var header = new Image.Header(
-                version,
-                nextLogId,
-                lastTimestampMs,
+                version(),
+                catalog.nextLogId(),
+                clock.lastTimestampMs(),
                 returned.switchMs(),
-                rewinds,
+                clock.rewinds(),
                 pinned.list,
                 pinned.endLsn,
                 List.of());
         var tables = new Image.Tables(
-                transactions.all(),
+                transactionTable.all(),
                 archive.save(),
-                keys.encode(),
+                keyState.encode(),
                 access.startingWith(""),
                 backups.all(),
-                keys.formerNames.save());
+                keyState.formerNames.save());
         return images.capture(byId, header, pinned, batches().neededLsn(), tables);
     }
 
@@ -988,12 +530,12 @@ public final class LogStateMachine {
         var inImage = new LogIds();
         Image.Header header = ImageReader.read(
                 source,
-                state.transactions::put,
+                state.transactionTable::put,
                 state.archive::restore,
-                state.keys::restore,
+                state.keyState::restore,
                 state.access::change,
                 state.backups::add,
-                state.keys.formerNames::restore,
+                state.keyState.formerNames::restore,
                 (id, log) -> {
                     inImage.add(id);
                     state.restore(log);
@@ -1002,13 +544,12 @@ public final class LogStateMachine {
             state.images.layers.restore(header.layers(), inImage);
             state.lacksLayers = true;
         }
-        state.files = new IndexFiles(null, header.files(), header.filedLsn());
-        state.version = header.version();
-        state.nextLogId = header.nextLogId();
-        state.lastTimestampMs = header.lastTimestampMs();
-        state.rewinds = header.rewinds();
+        state.index.setFiles(new IndexFiles(null, header.files(), header.filedLsn()));
+        state.applied.setVersion(header.version());
+        state.catalog.restore(header);
+        state.clock.restore(header);
         state.returned.restore(header.switchMs());
-        state.updateCatalogVersion();
+        state.catalog.updateCatalogVersion(state.logs.size());
         if (!state.lacksLayers) {
             state.checkLoaded();
         }
@@ -1023,21 +564,21 @@ public final class LogStateMachine {
         if (log == null) {
             return;
         }
-        if (!log.deleted && byName.get(log.name()) != null) {
+        if (!log.deleted && catalog.byName.get(log.name()) != null) {
             throw new MalformedException("image: two logs have the name '" + log.name() + "'");
         }
-        long _ = log.moveToFiles(files.endLsn); // a layer may be older than the newest files of batches
+        long _ = log.moveToFiles(index.files().endLsn); // a layer may be older than the newest files of batches
         byId.put(log);
         if (log.deleted) {
-            deleted.add(log);
+            deletedLogs.add(log);
         } else if (log.name().equals(LogName.ARCHIVE_PAGES)) {
             archive.pages.logId = log.id;
         } else if (!LogName.isInternal(log.name())) {
-            byName.put(log);
+            catalog.byName.put(log);
         }
-        needed.update(log);
-        batchesInHeap.addAndGet(log.batchesInHeap());
-        nextLsn = Math.max(nextLsn, log.hasBatchesInHeap() ? log.lastLsn() + 1 : 0);
+        index.needed.update(log);
+        index.batchesInHeap.addAndGet(log.batchesInHeap());
+        applied.setNextLsn(Math.max(nextLsn(), log.hasBatchesInHeap() ? log.lastLsn() + 1 : 0));
         byId.heap.settle();
     }
 
@@ -1045,15 +586,14 @@ public final class LogStateMachine {
 
     void attach(IndexFiles withDirectory, long heapBatches, Runnable wake) throws IOException {
         if (lacksLayers) {
-            images.layers.load(withDirectory.directory(), (_, log) -> restore(log), nextLogId);
+            images.layers.load(withDirectory.directory(), (_, log) -> restore(log), catalog.nextLogId());
             lacksLayers = false;
-            updateCatalogVersion();
+            catalog.updateCatalogVersion(logs.size());
             checkLoaded();
         }
         images.layers.enable(heapBatches);
         replaceFiles(withDirectory);
-        wakeMaintenance = wake;
-        heapLimit = heapBatches;
+        index.attach(heapBatches, wake);
     }
 
     /** Returns whether the next image, or one that is being written, may name this layer. */
@@ -1061,58 +601,12 @@ public final class LogStateMachine {
         return images.usesLayer(name);
     }
 
-    IndexFiles files() {
-        return files;
-    }
-
-    /** Returns the current files, which the caller must close. */
-    IndexFiles pinFiles() {
-        IndexFiles current = files;
-        while (!current.pin()) {
-            current = files;
-        }
-        return current;
-    }
-
+    /** Holds the monitor, so that a capture has either the new files, or preserves what moves to them. */
     synchronized void replaceFiles(IndexFiles next) {
-        files = next;
+        index.setFiles(next);
     }
 
     public long nextLsn() {
-        return nextLsn;
-    }
-
-    long begunLsn() {
-        return begunLsn;
-    }
-
-    void moveToFiles(LogState log, long endLsn) {
-        byId.preserve(log);
-        synchronized (log) {
-            batchesInHeap.addAndGet(-log.moveToFiles(endLsn));
-        }
-    }
-
-    void removed(Chunk batch) {
-        for (Listener listener : listeners) {
-            listener.removed(batch.lsn, batch.bytes);
-        }
-    }
-
-    /** Settles the pending removals of a log with {@link LogBatches#countLive}. Returns false if it has got another one meanwhile. */
-    boolean recount(LogState log) {
-        LogBatches view = log.batches(files);
-        boolean replaced = log.replaceFiled(view.index().filed, view.countLive());
-        reschedule(log);
-        needed.update(log);
-        return replaced;
-    }
-
-    void counted(LogState log, FiledBatches.Counted step) {
-        if (log.counted(step)) {
-            withRemovals.add(log);
-        }
-        reschedule(log);
-        needed.update(log);
+        return applied.nextLsn();
     }
 }

@@ -28,58 +28,74 @@ public final class Logs implements LogSeries.Logs {
     private static final AtomicReferenceArray<@Nullable Decoded> DECODED =
             new AtomicReferenceArray<>(CACHED_ATTRIBUTES);
 
-    private final LogStateMachine state;
+    private final StateClock clock;
+    private final Catalog catalog;
+    private final IndexState index;
+    private final KeyState keyState;
+    private final ArchiveIndex archive;
+    private final DeletedLogs deletedLogs;
 
     private record Decoded(String text, LogAttributes attributes) {}
 
-    Logs(LogStateMachine state) {
-        this.state = state;
+    Logs(
+            StateClock clock,
+            Catalog catalog,
+            IndexState index,
+            KeyState keyState,
+            ArchiveIndex archive,
+            DeletedLogs deletedLogs) {
+        this.clock = clock;
+        this.catalog = catalog;
+        this.index = index;
+        this.keyState = keyState;
+        this.archive = archive;
+        this.deletedLogs = deletedLogs;
     }
 
     /** Returns the id of the request that created a log, or 0 if it had none. Empty unless the log was created recently, and on its own. */
     public OptionalLong creationRequest(long logId) {
-        return state.creations.requestOf(logId);
+        return catalog.creations.requestOf(logId);
     }
 
     /** Returns the log of that name, if it exists. */
     @Override
     public Optional<LogInfo> describe(String name) {
-        return describe(state.byName.get(name));
+        return describe(catalog.byName.get(name));
     }
 
     /** Returns the log with that id, if it exists. */
     public Optional<LogInfo> describe(long logId) {
-        return describe(state.byId.get(logId));
+        return describe(catalog.byId.get(logId));
     }
 
     private Optional<LogInfo> describe(@Nullable LogState log) {
-        return log == null ? Optional.empty() : Optional.of(state.rewinds().visible(log.info()));
+        return log == null ? Optional.empty() : Optional.of(clock.rewinds().visible(log.info()));
     }
 
     /** Returns the number of creations and deletions of logs so far. It rises when such a command has been applied completely. */
     public long catalogVersion() {
-        return state.catalogVersion();
+        return catalog.catalogVersion();
     }
 
     /** Returns the same as {@link #describe}, with details that take longer to compute. */
     public Optional<LogDetails> details(String name) {
-        LogState log = state.byName.get(name);
+        LogState log = catalog.byName.get(name);
         if (log == null) {
             return Optional.empty();
         }
         while (true) {
-            try (IndexFiles pinned = state.pinFiles()) {
+            try (IndexFiles pinned = index.pinFiles()) {
                 LogDetails details;
                 LogBatches view;
                 synchronized (log) {
                     details = log.details(0);
                     view = log.batches(pinned);
                 }
-                if (state.byId.get(log.id) == null) {
+                if (catalog.byId.get(log.id) == null) {
                     return Optional.empty();
                 }
-                if (pinned == state.files()) {
-                    return Optional.of(state.rewinds()
+                if (pinned == index.files()) {
+                    return Optional.of(clock.rewinds()
                             .visible(new LogDetails(
                                     details.info(),
                                     details.settings(),
@@ -93,7 +109,7 @@ public final class Logs implements LogSeries.Logs {
 
     /** Returns the cursors of a log, sorted by name. Empty if there is no such log. */
     public Map<String, CursorState> cursors(String name) {
-        LogState log = state.byName.get(name);
+        LogState log = catalog.byName.get(name);
         return log == null ? Map.of() : log.cursors();
     }
 
@@ -102,61 +118,61 @@ public final class Logs implements LogSeries.Logs {
      * {@code after}.
      */
     public List<LogInfo> list(String prefix, String after, int limit) {
-        return state.byName.list(prefix, after, limit).stream()
+        return catalog.byName.list(prefix, after, limit).stream()
                 .map(LogState::info)
-                .map(info -> state.rewinds().visible(info))
+                .map(info -> clock.rewinds().visible(info))
                 .toList();
     }
 
     /** Returns the number of logs that clients can see. */
     public int namedLogs() {
-        return size() - (state.keys.idempotency.logId() == 0 ? 0 : 1) - (state.archive().pages.logId == 0 ? 0 : 1);
+        return size() - (keyState.idempotency.logId() == 0 ? 0 : 1) - (archive.pages.logId == 0 ? 0 : 1);
     }
 
     /** Returns the number of logs, including the internal ones. */
     public int size() {
-        return state.byId.size() - state.deletedLogs().size();
+        return catalog.byId.size() - deletedLogs.size();
     }
 
     /** Returns the writer epoch of a log; none if the log does not exist. */
     public long writerEpoch(long logId) {
-        LogState log = state.byId.get(logId);
+        LogState log = catalog.byId.get(logId);
         return log == null ? Command.NO_EPOCH : log.writerEpoch();
     }
 
     /** Returns whether a log, or the topic whose first log it is, has another name than at its creation. */
     public boolean isRenamed(long logId) {
-        LogState log = state.byId.stored(logId);
+        LogState log = catalog.byId.stored(logId);
         return log != null && !log.originalName().isEmpty();
     }
 
     /** Returns the offset below which the records of a log may have come from a backup; 0 if none has. */
     public long restoredEndOffset(long logId) {
-        LogState log = state.byId.get(logId);
+        LogState log = catalog.byId.get(logId);
         return log == null || log.keyScopes().isEmpty() ? 0 : log.returnOffset(); // only a restore adds a scope
     }
 
     /** Returns the boundaries of a partition; none if the log does not exist. */
     public Boundaries boundaries(long logId) {
-        LogState log = state.byId.get(logId);
+        LogState log = catalog.byId.get(logId);
         return log == null ? Boundaries.NONE : log.boundaries();
     }
 
     /** Returns the policy of a log; none if the log does not exist. */
     public LogPolicy policy(long logId) {
-        LogState log = state.byId.get(logId);
+        LogState log = catalog.byId.get(logId);
         return log == null ? LogPolicy.NONE : log.policy();
     }
 
     /** Returns the retention settings of a log; no limits if the log does not exist. */
     public LogSettings settings(long logId) {
-        LogState log = state.byId.get(logId);
+        LogState log = catalog.byId.get(logId);
         return log == null ? LogSettings.KEEP_ALL : log.settings();
     }
 
     /** Returns what protocols have stored with a log, or with the topic whose partition 0 it is. */
     public LogAttributes attributes(long logId) {
-        LogState log = state.byId.get(logId);
+        LogState log = catalog.byId.get(logId);
         String text = log == null ? "" : log.attributes();
         int slot = Math.floorMod(text.hashCode(), CACHED_ATTRIBUTES);
         Decoded known = DECODED.get(slot);
@@ -170,7 +186,7 @@ public final class Logs implements LogSeries.Logs {
     /** Returns the ids of all logs, in ascending order. */
     public List<Long> ids() {
         List<Long> ids = new ArrayList<>();
-        state.byId.inOrder().forEachRemaining(log -> ids.add(log.id));
+        catalog.byId.inOrder().forEachRemaining(log -> ids.add(log.id));
         return ids;
     }
 }

@@ -15,7 +15,14 @@ import java.util.Objects;
 import java.util.Optional;
 
 /** Gives a name to logs that have records already: those that were deleted, and those of a restore. Used by the applying thread. */
-record Publishing(LogStateMachine state) {
+record Publishing(
+        Applied applied,
+        Catalog catalog,
+        TopicTable topicTable,
+        KeyState keyState,
+        ReturnedLogs returned,
+        TopicCommands topicCommands,
+        DeleteCommands deletes) {
     /**
      * Returns the reason why the logs cannot be published under this name, or empty if they can.
      *
@@ -27,14 +34,14 @@ record Publishing(LogStateMachine state) {
         var series = new LogSeries(name, Command.ANY_LOG, partitions);
         Optional<String> problem = LogName.problem(series.logName(Math.max(0, partitions - 1)));
         if (problem.isPresent()) {
-            return Optional.of(LogStateMachine.rejected(Reason.INVALID_NAME, problem.get()));
+            return Optional.of(Results.rejected(Reason.INVALID_NAME, problem.get()));
         }
-        LogState namesake = state.log(name);
+        LogState namesake = catalog.log(name);
         if (partitions > 0
                 && replaces
-                && state.version() >= StateVersion.WHOLE_TOPICS
+                && applied.version() >= StateVersion.WHOLE_TOPICS
                 && namesake != null
-                && state.topics().firstOf(namesake) != null) {
+                && topicTable.firstOf(namesake) != null) {
             return TopicCommands.refusal(
                     "'" + name + "' is a partition, which a topic cannot replace; choose another name");
         }
@@ -46,17 +53,17 @@ record Publishing(LogStateMachine state) {
         if (partitions > 0) {
             return taken;
         }
-        return (inTheWay.isEmpty() ? state.topicCommands.refuseCreation(name, Map.of()) : taken)
-                .or(() -> state.topicCommands.refuseJoin(name, first));
+        return (inTheWay.isEmpty() ? topicCommands.refuseCreation(name, Map.of()) : taken)
+                .or(() -> topicCommands.refuseJoin(name, first));
     }
 
     /** Names what the user has asked for, even if the log in the way is one of its partitions. */
     private Result exists(String name, LogState log) {
         if (log.name().equals(name)) {
-            return LogStateMachine.exists(log);
+            return Results.exists(log);
         }
-        LogState first = state.topics().firstOf(log);
-        return LogStateMachine.rejected(
+        LogState first = topicTable.firstOf(log);
+        return Results.rejected(
                 Reason.LOG_EXISTS,
                 first != null && first.topic().declared()
                         ? "topic '" + name + "' already exists"
@@ -68,9 +75,9 @@ record Publishing(LogStateMachine state) {
     /** Returns the existing logs whose names conflict with the series. For a topic, this includes the numbered logs that would join it. */
     private List<LogState> inTheWay(LogSeries series) {
         List<LogState> found = new ArrayList<>();
-        Optional.ofNullable(state.log(series.name())).ifPresent(found::add);
+        Optional.ofNullable(catalog.log(series.name())).ifPresent(found::add);
         for (int number = 0; series.count() > 0; number++) {
-            LogState log = state.log(series.logName(number));
+            LogState log = catalog.log(series.logName(number));
             if (log != null) {
                 found.add(log);
             } else if (number >= series.count()) {
@@ -87,36 +94,35 @@ record Publishing(LogStateMachine state) {
      */
     void publish(List<LogState> logs, String formerName, String name, int partitions) {
         var series = new LogSeries(name, Command.ANY_LOG, partitions);
-        state.returned.returned(logs, formerName, series.logName(0));
+        returned.returned(logs, formerName, series.logName(0));
         List<LogState> replaced = inTheWay(series);
         LogState first = logs.getFirst();
         TopicState topic = first.topic();
         if (partitions == 0 && !replaced.isEmpty()) {
             topic = replaced.getFirst().topic();
-            state.topicCommands.raise(first, state.topicCommands.epochForReplacing(replaced.getFirst()));
+            topicCommands.raise(first, topicCommands.epochForReplacing(replaced.getFirst()));
         } else if (partitions == 0
-                && (LogName.partitionNumber(name) != 0 || state.log(LogName.parent(name) + "/1") != null)) {
-            topic = Objects.requireNonNullElse(
-                    state.topicCommands.keptAtReturn(first, formerName, name), TopicState.SINGLE);
+                && (LogName.partitionNumber(name) != 0 || catalog.log(LogName.parent(name) + "/1") != null)) {
+            topic = Objects.requireNonNullElse(topicCommands.keptAtReturn(first, formerName, name), TopicState.SINGLE);
         }
         for (LogState log : replaced) {
-            state.byId.beforeChange(log);
-            Result _ = state.delete(log);
+            catalog.byId.beforeChange(log);
+            Result _ = deletes.delete(log);
         }
         for (int number = 0; number < logs.size(); number++) {
-            state.byName.rename(logs.get(number), series.logName(number));
+            catalog.byName.rename(logs.get(number), series.logName(number));
         }
         first.setTopic(topic);
         if (partitions == 0) {
-            state.topicCommands.join(first, !replaced.isEmpty());
+            topicCommands.join(first, !replaced.isEmpty());
         } else {
             logs.reversed()
-                    .forEach(state.byName::put); // a concurrent reader that finds the first log finds all of them
+                    .forEach(catalog.byName::put); // a concurrent reader that finds the first log finds all of them
         }
         if (partitions == 0 && !name.equals(formerName)) {
-            state.keys.metadata.moved(first);
+            keyState.metadata.moved(first);
         }
-        state.keys.regrouped(Objects.requireNonNullElse(state.topics().firstOf(first), first));
-        state.namesChanged(logs.size());
+        keyState.regrouped(Objects.requireNonNullElse(topicTable.firstOf(first), first));
+        catalog.namesChanged(logs.size());
     }
 }

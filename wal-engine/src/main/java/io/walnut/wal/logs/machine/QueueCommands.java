@@ -118,7 +118,7 @@ final class QueueCommands {
         Result refused = CursorCommands.refuse(log.id, log, name, 0);
         CursorState cursor = refused != null || log.queues().containsKey(name) ? null : CursorCommands.find(log, name);
         return cursor != null && cursor.isLeased(nowMs)
-                ? LogStateMachine.rejected(
+                ? Results.rejected(
                         Reason.CURSOR_LEASED,
                         "cursor '" + name + "' of log '" + log.name() + "' is leased, and cannot become a queue",
                         log,
@@ -152,8 +152,7 @@ final class QueueCommands {
         long next = Math.clamp(reset.nextOffset(), log.startOffset(), log.stableOffset());
         OffsetRanges wanted = reset.unfinished().within(log.startOffset(), next);
         if (wanted.offsets() > JobQueue.MAX_LOCKED + JobQueue.MAX_WAITING) {
-            return LogStateMachine.rejected(
-                    Reason.MALFORMED, "a queue cannot have " + wanted.offsets() + " unfinished jobs");
+            return Results.rejected(Reason.MALFORMED, "a queue cannot have " + wanted.offsets() + " unfinished jobs");
         }
         OffsetRanges gaps = log.compaction().removed();
         List<JobRange> unfinished = new ArrayList<>();
@@ -186,7 +185,7 @@ final class QueueCommands {
                     && before.logId() == each.logId()
                     && before.queue().equals(each.queue())
                     && before.to() > each.from()) {
-                return LogStateMachine.rejected(
+                return Results.rejected(
                         Reason.MALFORMED, "the job at offset " + each.from() + " occurs twice; settle it once");
             }
             Result refused = refuse(each, withResults, nowMs);
@@ -231,7 +230,7 @@ final class QueueCommands {
         String why = live < named
                 ? "the log no longer has its record"
                 : "it has been settled, was delivered again, has become a dead letter, or belongs to another queue";
-        return LogStateMachine.rejected(
+        return Results.rejected(
                 Reason.LOCK_LOST,
                 "the receipt for the job at offset " + settlement.from() + " of log '" + log.name()
                         + "' is no longer valid: " + why,
@@ -255,8 +254,8 @@ final class QueueCommands {
     private Result missing(long logId, String name) {
         LogState log = byId.get(logId);
         return log == null
-                ? LogStateMachine.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId)
-                : LogStateMachine.rejected(
+                ? Results.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId)
+                : Results.rejected(
                         Reason.QUEUE_NOT_FOUND,
                         LogName.problem(name).orElse("log '" + log.name() + "' has no queue '" + name + "'"));
     }

@@ -1,19 +1,25 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.QueueInfo;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.state.JobQueue;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.LogsById;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiFunction;
 import java.util.function.LongPredicate;
+import java.util.function.Supplier;
 
 /** Reads the state of queues. Does no I/O. Thread-safe. */
 public final class Queues {
-    private final LogStateMachine state;
+    private final StateClock clock;
+    private final LogsById byId;
+    private final Schedules schedules;
+    private final Supplier<HeapUsage> heapUsage;
 
     /**
      * What a take would find.
@@ -32,12 +38,15 @@ public final class Queues {
     /** Jobs of one queue that are to become dead letters. */
     public record Dead(long logId, String queue, QueueSettings settings, List<JobRange> ranges) {}
 
-    Queues(LogStateMachine state) {
-        this.state = state;
+    Queues(StateClock clock, LogsById byId, Schedules schedules, Supplier<HeapUsage> heapUsage) {
+        this.clock = clock;
+        this.byId = byId;
+        this.schedules = schedules;
+        this.heapUsage = heapUsage;
     }
 
     private <T> Optional<T> read(long logId, String name, BiFunction<LogState, JobQueue, T> reader) {
-        LogState log = state.byId.get(logId);
+        LogState log = byId.get(logId);
         if (log == null) {
             return Optional.empty();
         }
@@ -96,7 +105,7 @@ public final class Queues {
     /** Returns the queues that have a lock whose expiry time, past or future, matches {@code expiryMs}. Scans all logs. */
     public List<Id> withLocks(LongPredicate expiryMs) {
         List<Id> found = new ArrayList<>();
-        state.byId.inOrder().forEachRemaining(log -> {
+        byId.inOrder().forEachRemaining(log -> {
             synchronized (log) {
                 log.queues().forEach((name, queue) -> {
                     if (queue.hasLock(expiryMs)) {
@@ -110,17 +119,17 @@ public final class Queues {
 
     /** Returns whether any queue has an unfinished job that was delivered. */
     public boolean hasJobs() {
-        return state.heapUsage().jobs().count() > 0;
+        return heapUsage.get().jobs().count() > 0;
     }
 
     /** Returns up to {@code limit} ranges of each queue that has dead jobs. Does not look at the other logs. */
     public List<Dead> dead(long nowMs, int limit) {
         List<Dead> found = new ArrayList<>();
-        if (state.heapUsage().cursors().count() == 0) {
+        if (heapUsage.get().cursors().count() == 0) {
             return found;
         }
-        for (long logId : state.deadLetters.search(nowMs, state.rewinds(), LogState::deadLetterDueMs)) {
-            LogState log = state.byId.get(logId);
+        for (long logId : schedules.deadLetters.search(nowMs, clock.rewinds(), LogState::deadLetterDueMs)) {
+            LogState log = byId.get(logId);
             if (log != null) {
                 synchronized (log) {
                     log.queues()

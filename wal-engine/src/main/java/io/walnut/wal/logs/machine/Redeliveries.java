@@ -28,11 +28,11 @@ final class Redeliveries {
         for (Map.Entry<Long, OffsetRanges> part : command.offsets().entrySet()) {
             LogState log = byId.forChange(part.getKey());
             if (log == null) {
-                return LogStateMachine.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + part.getKey());
+                return Results.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + part.getKey());
             }
             String problem = problem(log, command.group(), part.getValue());
             if (problem != null) {
-                return LogStateMachine.rejected(Reason.QUEUE_CONFLICT, "log '" + log.name() + "' " + problem, log, 0);
+                return Results.rejected(Reason.QUEUE_CONFLICT, "log '" + log.name() + "' " + problem, log, 0);
             }
         }
         Result refused = cursors.move(List.of(command.move()), command.timestampMs());

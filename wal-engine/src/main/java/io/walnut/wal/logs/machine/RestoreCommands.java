@@ -17,16 +17,22 @@ import java.util.Objects;
 import java.util.stream.Stream;
 
 /** Applies the commands that fill logs from a backup, and then publish them. Used by the applying thread. See ADR 51. */
-record RestoreCommands(LogStateMachine state) {
+record RestoreCommands(
+        Applied applied,
+        StateClock clock,
+        Catalog catalog,
+        IndexState index,
+        CursorCommands cursorCommands,
+        Publishing publishing) {
     Result importBatches(long lsn, Command.Import batches, long nowMs) {
         Map<Long, Long> ends = new HashMap<>();
         for (AppendItem item : batches.items()) {
-            LogState log = state.byId.get(item.logId());
+            LogState log = catalog.byId.get(item.logId());
             if (log == null) {
                 return noLog(item.logId());
             }
             if (log.writerEpoch() != item.writerEpoch() || log.info().sealed() || log.importedState().length > 0) {
-                return LogStateMachine.rejected(
+                return Results.rejected(
                         Reason.FENCED,
                         "log '" + log.name() + "' is not reserved for this import",
                         log,
@@ -34,7 +40,7 @@ record RestoreCommands(LogStateMachine state) {
             }
             long end = ends.getOrDefault(log.id, log.endOffset());
             if (item.sequence() != end) {
-                return LogStateMachine.rejected(
+                return Results.rejected(
                         Reason.OFFSET_MISMATCH,
                         "log '" + log.name() + "' ends at offset " + end + "; the import expected " + item.sequence(),
                         log,
@@ -44,26 +50,26 @@ record RestoreCommands(LogStateMachine state) {
         }
         for (int slot = 0; slot < batches.items().size(); slot++) {
             AppendItem item = batches.items().get(slot);
-            LogState log = Objects.requireNonNull(state.byId.forChange(item.logId()));
+            LogState log = Objects.requireNonNull(catalog.byId.forChange(item.logId()));
             log.importBatch(
                     lsn,
                     slot,
                     item,
-                    Math.clamp(state.storedTime(batches.appendedMs().get(slot)), 0, nowMs));
-            state.batchesInHeap.incrementAndGet();
-            state.needed.update(log);
+                    Math.clamp(clock.storedTime(batches.appendedMs().get(slot)), 0, nowMs));
+            index.batchesInHeap.incrementAndGet();
+            index.needed.update(log);
         }
         return Result.applied();
     }
 
     Result importState(Command.ImportState part) {
-        LogState log = state.byId.forChange(part.logId());
+        LogState log = catalog.byId.forChange(part.logId());
         if (log == null) {
             return noLog(part.logId());
         }
         byte[] known = log.importedState();
         if (part.position() > known.length || part.bytes().remaining() > Integer.MAX_VALUE / 2 - part.position()) {
-            return LogStateMachine.rejected(
+            return Results.rejected(
                     Reason.MALFORMED,
                     "log '" + log.name() + "' has " + known.length + " bytes of its state; found a part at "
                             + part.position());
@@ -71,7 +77,7 @@ record RestoreCommands(LogStateMachine state) {
         byte[] longer = Arrays.copyOf(known, part.position() + part.bytes().remaining());
         part.bytes().duplicate().get(longer, part.position(), part.bytes().remaining());
         log.setImportedState(longer);
-        return LogStateMachine.done(log);
+        return Results.done(log);
     }
 
     Result finish(List<LogState> logs, Command.FinishRestore finish) {
@@ -82,39 +88,37 @@ record RestoreCommands(LogStateMachine state) {
                 sources.add(ImageReader.decode(log.importedState()));
                 requireFit(log, sources.getLast(), finish.single() ? 0 : sources.size() == 1 ? partitions : 1);
             } catch (MalformedException e) {
-                return LogStateMachine.rejected(
+                return Results.rejected(
                         Reason.MALFORMED, "cannot finish the restore of '" + log.name() + "': " + e.getMessage());
             }
         }
         if (finish.single() && logs.size() > 1) {
-            return LogStateMachine.rejected(
-                    Reason.MALFORMED, "a single log cannot have " + logs.size() + " partitions");
+            return Results.rejected(Reason.MALFORMED, "a single log cannot have " + logs.size() + " partitions");
         }
         if ((finish.name() + "/").startsWith(finish.series().name() + "/")) {
-            return LogStateMachine.exists(logs.getFirst());
+            return Results.exists(logs.getFirst());
         }
-        var publishing = new Publishing(state);
         return publishing
                 .refuse(sources.getFirst(), finish.name(), partitions, true)
                 .orElseGet(() -> {
                     for (int number = 0; number < logs.size(); number++) {
                         LogState log = logs.get(number);
-                        state.byId.beforeChange(log);
-                        state.byName.remove(log);
+                        catalog.byId.beforeChange(log);
+                        catalog.byName.remove(log);
                         log.adopt(
                                 sources.get(number),
-                                timeMs -> Math.clamp(state.storedTime(timeMs), 0, state.lastTimestampMs()),
-                                state.begunLsn());
-                        log.limitTo(state.version());
-                        if (state.version() >= StateVersion.RETURNED_LOCKS) {
+                                timeMs -> Math.clamp(clock.storedTime(timeMs), 0, clock.lastTimestampMs()),
+                                applied.begunLsn());
+                        log.limitTo(applied.version());
+                        if (applied.version() >= StateVersion.RETURNED_LOCKS) {
                             QueueCommands.excuseLocks(log);
                         }
-                        state.cursors.rereadAll(log);
+                        cursorCommands.rereadAll(log);
                         log.setKeyScopes(Stream.concat(log.keyScopes().stream(), Stream.of(logs.getFirst().id))
                                 .toList());
                     }
                     publishing.publish(logs, sources.getFirst().name(), finish.name(), partitions);
-                    return LogStateMachine.done(logs.getFirst());
+                    return Results.done(logs.getFirst());
                 });
     }
 
@@ -133,6 +137,6 @@ record RestoreCommands(LogStateMachine state) {
     }
 
     private static Result noLog(long logId) {
-        return LogStateMachine.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
+        return Results.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
     }
 }

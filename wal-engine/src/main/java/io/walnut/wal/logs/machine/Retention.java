@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
@@ -9,16 +10,25 @@ import io.walnut.wal.logs.command.Command.Retain;
 import io.walnut.wal.logs.command.Command.Seal;
 import io.walnut.wal.logs.command.Command.Trim;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.LogsById;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 
 /** Finds the logs whose settings require a trim or a seal. Changes nothing; the caller submits the commands. May read index files. */
 public final class Retention {
-    private final LogStateMachine state;
+    private final Applied applied;
+    private final StateClock clock;
+    private final LogsById byId;
+    private final Schedules schedules;
+    private final IndexState index;
 
-    Retention(LogStateMachine state) {
-        this.state = state;
+    Retention(Applied applied, StateClock clock, LogsById byId, Schedules schedules, IndexState index) {
+        this.applied = applied;
+        this.clock = clock;
+        this.byId = byId;
+        this.schedules = schedules;
+        this.index = index;
     }
 
     /**
@@ -31,7 +41,7 @@ public final class Retention {
         for (int from = 0; from < due.size(); from += logsPerCommand) {
             List<Retain.Due> part = due.subList(from, (int) Math.min(due.size(), (long) from + logsPerCommand));
             commands.add(
-                    state.version() >= StateVersion.INDEX_FILES
+                    applied.version() >= StateVersion.INDEX_FILES
                             ? new Retain(nowMs, part)
                             : new Expire(
                                     nowMs, part.stream().map(Retain.Due::logId).toList()));
@@ -41,23 +51,23 @@ public final class Retention {
 
     /** Reads files only for the logs that have something to trim. */
     List<Retain.Due> dueLogs(long nowMs) {
-        Rewinds times = state.rewinds();
+        Rewinds times = clock.rewinds();
         List<Retain.Due> due = new ArrayList<>();
-        for (long id : state.retentionDue.search(nowMs, times, log -> log.retentionDueMs(times))) {
+        for (long id : schedules.retention.search(nowMs, times, log -> log.retentionDueMs(times))) {
             Retain.Due found;
             try {
-                found = state.read(
+                found = index.read(
                                 id,
                                 log -> new Retain.Due(
                                         id,
-                                        log.offsetWithinLimits(nowMs, times, state.retentionSkipsGaps()),
-                                        LogStateMachine.cutoffMs(log.settings(), nowMs, times),
+                                        log.offsetWithinLimits(nowMs, times, skipsGaps(applied.version())),
+                                        cutoffMs(log.settings(), nowMs, times),
                                         log.settings().maxBytes()))
                         .orElse(null);
             } catch (UncheckedIOException e) {
                 found = new Retain.Due(id, 0, 0, 0); // the maintenance reports the file, and the other logs go on
             }
-            LogState log = state.byId.get(id);
+            LogState log = byId.get(id);
             if (found != null && log != null && (isDue(log, found) || log.dueToBeSealed(nowMs, times))) {
                 due.add(found);
             }
@@ -66,7 +76,7 @@ public final class Retention {
     }
 
     private boolean isDue(LogState log, Retain.Due due) {
-        return log.dueOffset(due.beforeOffset(), state.retentionSkipsGaps())
+        return log.dueOffset(due.beforeOffset(), skipsGaps(applied.version()))
                 > log.info().startOffset();
     }
 
@@ -77,16 +87,16 @@ public final class Retention {
     public List<Command> due(long nowMs) {
         var commands = new ArrayList<Command>();
         for (Retain.Due due : dueLogs(nowMs)) {
-            LogState log = state.byId.get(due.logId());
+            LogState log = byId.get(due.logId());
             if (log == null) {
                 continue;
             }
             LogInfo info = log.info();
-            long before = log.dueOffset(due.beforeOffset(), state.retentionSkipsGaps());
+            long before = log.dueOffset(due.beforeOffset(), skipsGaps(applied.version()));
             if (before > info.startOffset()) {
                 commands.add(new Trim(info.name(), info.id(), before));
             }
-            if (log.dueToBeSealed(nowMs, state.rewinds())) {
+            if (log.dueToBeSealed(nowMs, clock.rewinds())) {
                 commands.add(new Seal(info.name(), info.id()));
             }
         }
@@ -95,23 +105,23 @@ public final class Retention {
 
     /** Returns the offset to which {@code due} would trim its log if it were applied now; 0 if the log does not exist. */
     public long dueOffset(Retain.Due due) {
-        LogState log = state.byId.get(due.logId());
-        return log == null ? 0 : log.dueOffset(due.beforeOffset(), state.retentionSkipsGaps());
+        LogState log = byId.get(due.logId());
+        return log == null ? 0 : log.dueOffset(due.beforeOffset(), skipsGaps(applied.version()));
     }
 
     /** Returns the offset to which the settings would trim a log if no queue held retention back; 0 if that is unknown. */
     long expiredOffset(long logId, long nowMs) {
-        LogState log = state.byId.get(logId);
+        LogState log = byId.get(logId);
         try {
             return log == null
                     ? 0
                     : log.expiredOffset(
-                            state.read(
+                            index.read(
                                             logId,
                                             batches -> batches.offsetWithinLimits(
-                                                    nowMs, state.rewinds(), state.retentionSkipsGaps()))
+                                                    nowMs, clock.rewinds(), skipsGaps(applied.version())))
                                     .orElse(0L),
-                            state.retentionSkipsGaps());
+                            skipsGaps(applied.version()));
         } catch (UncheckedIOException e) {
             return 0; // the maintenance reports the file
         }
@@ -119,7 +129,20 @@ public final class Retention {
 
     /** Returns whether a log must be sealed at a time according to its current state. False if the log does not exist. */
     public boolean isDueToBeSealed(long logId, long nowMs) {
-        LogState log = state.byId.get(logId);
-        return log != null && log.dueToBeSealed(nowMs, state.rewinds().at(state.lastTimestampMs(), nowMs));
+        LogState log = byId.get(logId);
+        return log != null && log.dueToBeSealed(nowMs, clock.rewinds().at(clock.lastTimestampMs(), nowMs));
+    }
+
+    /**
+     * Returns whether the limits on records and bytes look past removed offsets, which aborts make necessary. Before version 3, every
+     * member must trim exactly as the earlier releases do.
+     */
+    static boolean skipsGaps(int version) {
+        return version >= StateVersion.INDEX_FILES;
+    }
+
+    /** Returns the stored time below which batches are too old, or 0 if their age has no limit. */
+    static long cutoffMs(LogSettings settings, long nowMs, Rewinds rewinds) {
+        return settings.maxAgeMs() > 0 ? rewinds.stored(nowMs - settings.maxAgeMs()) : 0;
     }
 }

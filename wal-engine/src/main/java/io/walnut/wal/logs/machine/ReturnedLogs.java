@@ -19,7 +19,9 @@ import java.util.concurrent.ConcurrentHashMap;
 final class ReturnedLogs {
     private static final long NEVER = -1;
 
-    private final LogStateMachine state;
+    private final Applied applied;
+    private final StateClock clock;
+    private final TransactionTable transactionTable;
 
     /** The stored time at which the state left version 5. Equal on all members. */
     private long switchMs = NEVER;
@@ -32,8 +34,10 @@ final class ReturnedLogs {
     /** The end offsets with which logs have returned in version 5 since then, by their ids. */
     private final Map<Long, Long> unrecordedEnds = new ConcurrentHashMap<>();
 
-    ReturnedLogs(LogStateMachine state) {
-        this.state = state;
+    ReturnedLogs(Applied applied, StateClock clock, TransactionTable transactionTable) {
+        this.applied = applied;
+        this.clock = clock;
+        this.transactionTable = transactionTable;
     }
 
     /**
@@ -43,7 +47,7 @@ final class ReturnedLogs {
      * @param name the name that it gets
      */
     void returned(List<LogState> logs, String formerName, String name) {
-        if (state.version() < StateVersion.RETURNED_LOGS) {
+        if (applied.version() < StateVersion.RETURNED_LOGS) {
             logs.forEach(log -> unrecordedEnds.put(log.id, log.endOffset()));
             return;
         }
@@ -66,7 +70,7 @@ final class ReturnedLogs {
     private void rename(LogState log, boolean wasRenamed) {
         log.restartProducers(
                 producer -> log.openTransaction(producer.id) == null,
-                producer -> (wasRenamed || precedesSwitch(producer)) && !state.transactions.knows(producer.id));
+                producer -> (wasRenamed || precedesSwitch(producer)) && !transactionTable.knows(producer.id));
     }
 
     /** Version 5 did not store renames, so a producer that last appended then may have done so under another name. */
@@ -81,7 +85,7 @@ final class ReturnedLogs {
 
     /** Called when the state leaves version 5. */
     void switched() {
-        switchMs = state.lastTimestampMs();
+        switchMs = clock.lastTimestampMs();
     }
 
     long switchMs() {
@@ -91,7 +95,7 @@ final class ReturnedLogs {
     /** Called when the rest of an image has been loaded. */
     void restore(long storedSwitchMs) {
         switchMs = storedSwitchMs;
-        unrecordedUpToMs = state.version() == StateVersion.SOFT_DELETES ? state.lastTimestampMs() : storedSwitchMs;
+        unrecordedUpToMs = applied.version() == StateVersion.SOFT_DELETES ? clock.lastTimestampMs() : storedSwitchMs;
     }
 
     /** Returns whether the log may have returned, without a record of it, since a batch with this offset and visible time. */
@@ -99,7 +103,7 @@ final class ReturnedLogs {
         long upToMs = unrecordedUpToMs;
         return offset < unrecordedEnds.getOrDefault(log.id, 0L)
                 || (upToMs != NEVER
-                        && appendedMs <= state.rewinds().visible(upToMs)
+                        && appendedMs <= clock.rewinds().visible(upToMs)
                         && !LogName.isInternal(log.name()));
     }
 }

@@ -39,20 +39,21 @@ final class StateCheck {
         this.state = state;
         this.violations = violations;
         this.unpacks = unpacks;
-        this.withRemovals = new HashSet<>(state.withRemovals);
+        this.withRemovals = new HashSet<>(state.index.withRemovals);
     }
 
     void run() {
         violations.in("the logs", _ -> checkLogs());
         violations.in(
                 "the names of logs",
-                _ -> state.byName.checkInvariants(
+                _ -> state.catalog.byName.checkInvariants(
                         violations, state.byId, state.logs().namedLogs()));
-        violations.in("the needed entries", _ -> state.needed.checkInvariants(violations));
-        violations.in("the index files", _ -> state.files().checkInvariants(violations));
-        violations.in("the transactional ids", _ -> state.transactions.checkInvariants(violations, openTransactions));
+        violations.in("the needed entries", _ -> state.index.needed.checkInvariants(violations));
+        violations.in("the index files", _ -> state.index.files().checkInvariants(violations));
+        violations.in(
+                "the transactional ids", _ -> state.transactionTable.checkInvariants(violations, openTransactions));
         violations.in("the archive", _ -> checkArchive());
-        violations.in("the keys", _ -> state.keys.checkInvariants(violations));
+        violations.in("the keys", _ -> state.keyState.checkInvariants(violations));
         violations.in("the users and ACLs", _ -> state.access().checkInvariants(violations));
         violations.in("the heap's meter", _ -> state.byId.heap.checkInvariants(violations));
     }
@@ -69,9 +70,9 @@ final class StateCheck {
         deletedLogs += log.deleted ? 1 : 0;
         batches += log.batchesInHeap();
         openTransactions += log.openTransactions().size();
-        state.checkBounds(log, violations);
-        log.checkInvariants(violations, state.files(), unpacks);
-        state.needed.checkInvariants(violations, log);
+        state.catalog.checkBounds(log, violations);
+        log.checkInvariants(violations, state.index.files(), unpacks);
+        state.index.needed.checkInvariants(violations, log);
         state.topics().checkInvariants(violations, log);
         state.deletedLogs().checkInvariants(violations, log);
         violations.check(

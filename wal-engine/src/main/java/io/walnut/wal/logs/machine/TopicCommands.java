@@ -36,20 +36,40 @@ import org.jspecify.annotations.Nullable;
  * StateVersion#STORED_TOPICS}. Used by the applying thread.
  */
 final class TopicCommands {
-    private final LogStateMachine state;
-    private final TopicTable topics;
+    private final Applied applied;
+    private final StateClock clock;
+    private final Catalog catalog;
+    private final TopicTable topicTable;
+    private final TransactionTable transactionTable;
+    private final KeyState keyState;
+    private final CursorCommands cursorCommands;
+    private final QueueCommands queueCommands;
 
-    TopicCommands(LogStateMachine state) {
-        this.state = state;
-        this.topics = state.topics();
+    TopicCommands(
+            Applied applied,
+            StateClock clock,
+            Catalog catalog,
+            TopicTable topicTable,
+            TransactionTable transactionTable,
+            KeyState keyState,
+            CursorCommands cursorCommands,
+            QueueCommands queueCommands) {
+        this.applied = applied;
+        this.clock = clock;
+        this.catalog = catalog;
+        this.topicTable = topicTable;
+        this.transactionTable = transactionTable;
+        this.keyState = keyState;
+        this.cursorCommands = cursorCommands;
+        this.queueCommands = queueCommands;
     }
 
     /** Stores the guessed topics. Runs once, just before the version rises. */
     void adopt() {
-        state.byId.inOrder().forEachRemaining(first -> {
+        catalog.byId.inOrder().forEachRemaining(first -> {
             if (LogName.partitionNumber(first.name()) == 0) {
                 String name = LogName.parent(first.name());
-                store(first, topics.guess.atSwitch(name, first));
+                store(first, topicTable.guess.atSwitch(name, first));
                 if (!first.topic().queues().isEmpty()) {
                     partitionsOf(first).forEach(log -> addCursors(first, log));
                 }
@@ -59,7 +79,7 @@ final class TopicCommands {
 
     /** Gives every topic all its partitions. Runs once, just before the version rises to {@link StateVersion#WHOLE_TOPICS}. */
     void completeAll() {
-        state.byId.inOrder().forEachRemaining(first -> {
+        catalog.byId.inOrder().forEachRemaining(first -> {
             if (first.topic().partitions() > 1) {
                 List<LogState> _ = partitionsOf(first);
             }
@@ -73,7 +93,7 @@ final class TopicCommands {
     private List<LogState> partitionsOf(LogState first) {
         String name = LogName.parent(first.name());
         List<LogState> partitions = IntStream.range(0, first.topic().partitions())
-                .mapToObj(number -> state.log(name + "/" + number))
+                .mapToObj(number -> catalog.log(name + "/" + number))
                 .filter(Objects::nonNull)
                 .toList();
         if (partitions.size() == first.topic().partitions()) {
@@ -84,11 +104,11 @@ final class TopicCommands {
                 ? writerEpoch(partitions)
                 : first.topic().writerEpoch();
         for (int number = 1; number < first.topic().partitions(); number++) {
-            if (state.log(name + "/" + number) == null) {
-                LogState log = state.newLog(name + "/" + number);
+            if (catalog.log(name + "/" + number) == null) {
+                LogState log = catalog.newLog(name + "/" + number);
                 log.configure(settings);
                 equip(first, log, epoch);
-                state.publish(log);
+                catalog.publish(log);
                 wakeReaders(log);
             }
         }
@@ -97,22 +117,22 @@ final class TopicCommands {
 
     void store(LogState first, TopicState topic) {
         if (!topic.equals(first.topic())) {
-            state.byId.beforeChange(first);
+            catalog.byId.beforeChange(first);
             first.setTopic(topic);
         }
     }
 
     /** Returns partition 0 of the stored topic whose next partition would have this name. */
     private @Nullable LogState firstBefore(String name) {
-        int number = topics.areStored() ? LogName.partitionNumber(name) : -1;
-        LogState first = number < 1 ? null : topics.first(LogName.parent(name));
+        int number = topicTable.areStored() ? LogName.partitionNumber(name) : -1;
+        LogState first = number < 1 ? null : topicTable.first(LogName.parent(name));
         return first != null && number == first.topic().partitions() ? first : null;
     }
 
     /** Returns why no log of this name can be created on its own. */
     Optional<Result> refuseCreation(String name, Map<Setting, Long> settings) {
-        int number = topics.areStored() ? LogName.partitionNumber(name) : -1;
-        LogState first = number < 1 ? null : topics.first(LogName.parent(name));
+        int number = topicTable.areStored() ? LogName.partitionNumber(name) : -1;
+        LogState first = number < 1 ? null : topicTable.first(LogName.parent(name));
         if (first == null) {
             return Optional.empty();
         }
@@ -120,7 +140,7 @@ final class TopicCommands {
         if (number == partitions) {
             return refuseGrowth(first, number + 1)
                     .or(() -> refuseJoin(name, null))
-                    .or(() -> LogStateMachine.conflict(null, settingsOfNew(name, settings)));
+                    .or(() -> Results.conflict(null, settingsOfNew(name, settings)));
         }
         return first.topic().declared()
                 ? refusal("'" + name + "' would leave a hole in the topic '" + LogName.parent(name)
@@ -134,16 +154,16 @@ final class TopicCommands {
      * @param existing the log if it has cursors already, or null for a new one
      */
     Optional<Result> refuseJoin(String name, @Nullable LogState existing) {
-        LogState replaced = state.log(name);
-        LogState first = replaced != null ? topics.firstOf(replaced) : firstBefore(name);
+        LogState replaced = catalog.log(name);
+        LogState first = replaced != null ? topicTable.firstOf(replaced) : firstBefore(name);
         TopicState topic =
                 first != null ? first.topic() : existing == null ? null : keptAtReturn(existing, existing.name(), name);
-        if (topic == null || state.version() < StateVersion.KEPT_TOPIC_CURSORS) {
+        if (topic == null || applied.version() < StateVersion.KEPT_TOPIC_CURSORS) {
             return Optional.empty();
         }
         int number = LogName.partitionNumber(name);
         List<LogState> following = IntStream.range(number + 1, LogSeries.MAX_LOGS)
-                .mapToObj(next -> state.log(LogName.parent(name) + "/" + next))
+                .mapToObj(next -> catalog.log(LogName.parent(name) + "/" + next))
                 .takeWhile(log -> log != null && replaced == null)
                 .toList();
         return refuseGrowth(LogName.parent(name), topic, following.isEmpty() ? 0 : number + 1 + following.size())
@@ -156,7 +176,7 @@ final class TopicCommands {
     @Nullable
     TopicState keptAtReturn(LogState log, String formerName, String name) {
         TopicState old = log.topic();
-        return state.version() >= StateVersion.KEPT_TOPIC_CURSORS
+        return applied.version() >= StateVersion.KEPT_TOPIC_CURSORS
                         && formerName.equals(name)
                         && LogName.partitionNumber(name) == 0
                 ? new TopicState(false, List.of(1), Map.of(), keptEpoch(old, name), old.cursors(), old.queues())
@@ -166,7 +186,7 @@ final class TopicCommands {
     /** The logs that follow may be unrelated ones, whose writers must not be fenced. */
     private long keptEpoch(TopicState old, String name) {
         return IntStream.range(1, LogSeries.MAX_LOGS)
-                .mapToObj(number -> state.log(LogName.parent(name) + "/" + number))
+                .mapToObj(number -> catalog.log(LogName.parent(name) + "/" + number))
                 .takeWhile(Objects::nonNull)
                 .mapToLong(LogState::writerEpoch)
                 .reduce(old.writerEpoch(), Math::min);
@@ -174,8 +194,8 @@ final class TopicCommands {
 
     /** Returns the writer epoch for a log that takes the place of this one. */
     long epochForReplacing(LogState log) {
-        LogState first = topics.firstOf(log);
-        return first != null && first.topic().declared() && state.version() >= StateVersion.JOINING_EPOCHS
+        LogState first = topicTable.firstOf(log);
+        return first != null && first.topic().declared() && applied.version() >= StateVersion.JOINING_EPOCHS
                 ? writerEpoch(partitionsOf(first))
                 : Command.NO_EPOCH;
     }
@@ -240,9 +260,10 @@ final class TopicCommands {
 
     /** Publishes a log that was created on its own. It joins its topic, together with the numbered logs that follow it. */
     void publish(LogState log) {
-        LogState first = topics.areStored() && LogName.partitionNumber(log.name()) == 0 ? log : firstBefore(log.name());
+        LogState first =
+                topicTable.areStored() && LogName.partitionNumber(log.name()) == 0 ? log : firstBefore(log.name());
         if (first == null) {
-            state.publish(log);
+            catalog.publish(log);
             wakeReaders(log);
             return;
         }
@@ -252,23 +273,23 @@ final class TopicCommands {
         equip(first, log, epoch);
         String name = LogName.parent(log.name());
         int count = LogName.partitionNumber(log.name()) + 1;
-        for (LogState next; count < LogSeries.MAX_LOGS && (next = state.log(name + "/" + count)) != null; count++) {
+        for (LogState next; count < LogSeries.MAX_LOGS && (next = catalog.log(name + "/" + count)) != null; count++) {
             addCursors(first, next);
             raise(
                     next,
-                    state.version() >= StateVersion.JOINING_EPOCHS
+                    applied.version() >= StateVersion.JOINING_EPOCHS
                             ? epoch
                             : first.topic().writerEpoch());
-            state.keys.writes.forget(); // the joining log's earlier writes were not recorded for the topic
+            keyState.writes.forget(); // the joining log's earlier writes were not recorded for the topic
         }
         if (first.equals(log)) {
             log.setTopic(log.topic().withPartitions(count));
-            state.publish(log);
+            catalog.publish(log);
         } else {
             if (count > LogName.partitionNumber(log.name()) + 1) {
-                state.keys.metadata.endVersions(first);
+                keyState.metadata.endVersions(first);
             }
-            state.publish(log);
+            catalog.publish(log);
             store(first, first.topic().withPartitions(count));
             partitionsChanged(first);
         }
@@ -288,8 +309,8 @@ final class TopicCommands {
     Collection<LogState> withOutdatedRoutes(List<Command.AppendItem> items) {
         Set<LogState> found = Set.of();
         for (Command.AppendItem item : items) {
-            LogState log = item.keys().routedBy() == 0 ? null : state.byId.get(item.logId());
-            LogState first = log == null ? null : topics.firstOf(log);
+            LogState log = item.keys().routedBy() == 0 ? null : catalog.byId.get(item.logId());
+            LogState first = log == null ? null : topicTable.firstOf(log);
             if (first != null && first.topic().partitions() != item.keys().routedBy() && keepsOrder(first)) {
                 found = found.isEmpty() ? new LinkedHashSet<>() : found;
                 found.add(first);
@@ -315,7 +336,7 @@ final class TopicCommands {
         if (!reached.list().isEmpty()) {
             for (LogState other : sharingMarks(log)) {
                 if (!other.equals(log) && !other.pendingMarks().list().isEmpty()) {
-                    state.byId.beforeChange(other);
+                    catalog.byId.beforeChange(other);
                     other.dropPending(reached);
                 }
             }
@@ -323,11 +344,11 @@ final class TopicCommands {
     }
 
     private List<LogState> sharingMarks(LogState log) {
-        LogState first = state.version() < StateVersion.KEY_VERSIONS ? null : topics.firstOf(log);
-        return first == null || !log.equals(state.log(log.name()))
+        LogState first = applied.version() < StateVersion.KEY_VERSIONS ? null : topicTable.firstOf(log);
+        return first == null || !log.equals(catalog.log(log.name()))
                 ? List.of()
                 : IntStream.range(0, first.topic().partitions())
-                        .mapToObj(number -> state.log(LogName.parent(first.name()) + "/" + number))
+                        .mapToObj(number -> catalog.log(LogName.parent(first.name()) + "/" + number))
                         .filter(Objects::nonNull)
                         .toList();
     }
@@ -338,7 +359,7 @@ final class TopicCommands {
      * @param resizes whether the reason is a new size of the topic, and not a late producer
      */
     void addBoundary(LogState first, boolean resizes) {
-        if (state.version() < StateVersion.BOUNDARIES) {
+        if (applied.version() < StateVersion.BOUNDARIES) {
             return;
         }
         List<LogState> partitions = partitionsOf(first);
@@ -346,7 +367,7 @@ final class TopicCommands {
                 .mapToLong(log -> log.boundaries().last())
                 .max()
                 .orElseThrow();
-        partitions.forEach(state.byId::beforeChange);
+        partitions.forEach(catalog.byId::beforeChange);
         synchronized (first) { // see TopicTable.boundaries
             for (LogState log : partitions) {
                 log.setBoundaries(log.boundaries()
@@ -362,20 +383,20 @@ final class TopicCommands {
      */
     void join(LogState log, boolean replaces) {
         int number = LogName.partitionNumber(log.name());
-        LogState first = number == 0 ? log : replaces ? topics.firstOf(log) : firstBefore(log.name());
+        LogState first = number == 0 ? log : replaces ? topicTable.firstOf(log) : firstBefore(log.name());
         if (first == null) {
-            state.byName.put(log);
+            catalog.byName.put(log);
             return;
         }
         String name = LogName.parent(log.name());
         boolean extendsTopic = number > 0 && !replaces && first.topic().declared();
-        long epoch = extendsTopic && state.version() >= StateVersion.JOINING_EPOCHS
+        long epoch = extendsTopic && applied.version() >= StateVersion.JOINING_EPOCHS
                 ? writerEpoch(partitionsOf(first))
                 : first.topic().writerEpoch();
         int count = number;
         for (LogState next = log;
                 next != null && count < LogSeries.MAX_LOGS;
-                next = replaces ? null : state.log(name + "/" + count)) {
+                next = replaces ? null : catalog.log(name + "/" + count)) {
             addCursors(first, next);
             raise(next, epoch);
             count++;
@@ -383,7 +404,7 @@ final class TopicCommands {
         if (first.equals(log) && !replaces) {
             log.setTopic(log.topic().withPartitions(count));
         }
-        state.byName.put(log);
+        catalog.byName.put(log);
         if (!replaces) {
             store(first, first.topic().withPartitions(count));
         }
@@ -394,9 +415,10 @@ final class TopicCommands {
 
     /** Marks partition 0 as changed. Readers that wait for new partitions watch it, and an older state would leave it unchanged. */
     void wakeReaders(LogState added) {
-        LogState first = LogName.partitionNumber(added.name()) < 1 ? null : topics.first(LogName.parent(added.name()));
+        LogState first =
+                LogName.partitionNumber(added.name()) < 1 ? null : topicTable.first(LogName.parent(added.name()));
         if (first != null) {
-            state.byId.changed.add(first);
+            catalog.byId.changed.add(first);
         }
     }
 
@@ -416,27 +438,27 @@ final class TopicCommands {
     private void addCursors(LogState first, LogState log) {
         TopicState topic = first.topic();
         for (String cursor : new TreeSet<>(topic.cursors())) {
-            state.byId.beforeChange(log);
+            catalog.byId.beforeChange(log);
             if (log.cursors().containsKey(cursor)) {
                 continue;
             }
             if (log.commitCursor(cursor, log.startOffset())) {
-                state.cursors.reread(log, cursor, 0);
+                cursorCommands.reread(log, cursor, 0);
             } else {
                 store(first, first.topic().without(cursor));
             }
         }
         new TreeMap<>(topic.queues()).forEach((queue, settings) -> {
             if (!log.queues().containsKey(queue)) {
-                state.byId.beforeChange(log);
+                catalog.byId.beforeChange(log);
                 CursorState cursor = log.cursors().get(queue);
-                if (cursor != null && state.version() >= StateVersion.KEPT_TOPIC_CURSORS) {
+                if (cursor != null && applied.version() >= StateVersion.KEPT_TOPIC_CURSORS) {
                     log.withCursors(cursors -> {
                         cursors.endLease(queue);
                         return null;
                     });
                 }
-                if (state.queues.configure(new QueueRequest.Configure(log.id, queue, settings, 0), state.timeMs())
+                if (queueCommands.configure(new QueueRequest.Configure(log.id, queue, settings, 0), clock.timeMs())
                         != null) {
                     store(first, first.topic().without(queue));
                 }
@@ -446,7 +468,7 @@ final class TopicCommands {
 
     /** Returns why a log cannot be deleted on its own. */
     Optional<Result> refuseDeletion(LogState log) {
-        LogState first = topics.firstOf(log);
+        LogState first = topicTable.firstOf(log);
         return first != null
                         && first.topic().declared()
                         && LogName.partitionNumber(log.name()) < first.topic().partitions() - 1
@@ -456,42 +478,56 @@ final class TopicCommands {
 
     /** Shrinks the topic to the partitions below a log that is about to be deleted on its own. */
     void leave(LogState log) {
-        LogState first = topics.firstOf(log);
-        if (first != null && topics.isReachedByCommonName(log)) {
+        LogState first = topicTable.firstOf(log);
+        if (first != null && topicTable.isReachedByCommonName(log)) {
             for (int number = LogName.partitionNumber(log.name()) + 1;
                     number < first.topic().partitions();
                     number++) {
-                Optional.ofNullable(state.log(LogName.parent(log.name()) + "/" + number))
-                        .ifPresent(state.keys.formerNames::leavesCommonName);
+                Optional.ofNullable(catalog.log(LogName.parent(log.name()) + "/" + number))
+                        .ifPresent(keyState.formerNames::leavesCommonName);
             }
         }
         if (first != null && !first.equals(log)) {
             marksReached(log, log.pendingMarks());
             partitionsChanged(first); // first, so that the log has its place among the others if it is undeleted
             store(first, first.topic().withPartitions(LogName.partitionNumber(log.name())));
-            state.keys.metadata.partitionDeleted(first, log);
-            state.keys.regrouped(first);
+            keyState.metadata.partitionDeleted(first, log);
+            keyState.regrouped(first);
         }
     }
 
     Result declare(List<LogState> partitions, boolean declared) {
         LogState first = partitions.getFirst();
         if (declared != first.topic().declared()) {
-            state.keys.metadata.endVersions(first);
+            keyState.metadata.endVersions(first);
             store(
                     first,
                     first.topic()
                             .withDeclared(declared, first.policy().values(first.settings()))
                             .withWriterEpoch(0));
         }
-        return LogStateMachine.done(first);
+        return Results.done(first);
+    }
+
+    Result fence(LogState log, long epoch) {
+        if (log.writerEpoch() == Command.NO_EPOCH) {
+            transactionTable.fenceWriters(log, clock.lastTimestampMs());
+        }
+        return log.fence(epoch)
+                ? Results.done(log)
+                : Results.rejected(
+                        Reason.FENCED,
+                        "log '" + log.name() + "' has a writer in epoch " + log.writerEpoch()
+                                + "; it cannot go back to epoch " + epoch,
+                        log,
+                        log.writerEpoch());
     }
 
     Result fence(List<LogState> partitions, long epoch) {
         LogState first = partitions.getFirst();
         long current = writerEpoch(partitions);
         if (epoch < current) {
-            return LogStateMachine.rejected(
+            return Results.rejected(
                     Reason.FENCED,
                     "topic '" + LogName.parent(first.name()) + "' has a writer in epoch " + current
                             + "; it cannot go back to epoch " + epoch,
@@ -500,12 +536,12 @@ final class TopicCommands {
         }
         partitions.forEach(log -> raise(log, epoch));
         store(first, first.topic().withWriterEpoch(epoch));
-        return LogStateMachine.done(first);
+        return Results.done(first);
     }
 
     /** Fences the other partitions after a batch that was appended through the name of a declared topic. */
     void appended(LogState log, long epoch) {
-        LogState first = epoch == Command.NO_EPOCH ? null : topics.firstOf(log);
+        LogState first = epoch == Command.NO_EPOCH ? null : topicTable.firstOf(log);
         if (first != null && first.topic().declared() && epoch > first.topic().writerEpoch()) {
             Result _ = fence(partitionsOf(first), epoch);
         }
@@ -513,20 +549,20 @@ final class TopicCommands {
 
     void raise(LogState log, long epoch) {
         if (epoch > log.writerEpoch()) {
-            state.byId.beforeChange(log);
-            Result _ = state.fence(log, epoch);
+            catalog.byId.beforeChange(log);
+            Result _ = fence(log, epoch);
         }
     }
 
     /** Notes that an import has replaced the writer epoch of a log. */
     void epochReplaced(LogState log) {
-        LogState first = topics.firstOf(log);
+        LogState first = topicTable.firstOf(log);
         if (first != null && log.writerEpoch() < first.topic().writerEpoch()) {
             store(first, first.topic().withWriterEpoch(log.writerEpoch()));
         }
     }
 
     static Optional<Result> refusal(String message) {
-        return Optional.of(LogStateMachine.rejected(Reason.TOPIC_CONFLICT, message));
+        return Optional.of(Results.rejected(Reason.TOPIC_CONFLICT, message));
     }
 }

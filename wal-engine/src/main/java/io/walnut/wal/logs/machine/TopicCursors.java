@@ -17,14 +17,23 @@ import org.jspecify.annotations.Nullable;
 
 /** Creates, changes and removes the cursors and queues of a topic, in all partitions or none. Used by the applying thread. */
 final class TopicCursors {
-    private final LogStateMachine state;
-    private final TopicTable topics;
-    private final TopicCommands entries;
+    private final Catalog catalog;
+    private final TopicTable topicTable;
+    private final CursorCommands cursorCommands;
+    private final QueueCommands queueCommands;
+    private final TopicCommands topicCommands;
 
-    TopicCursors(LogStateMachine state, TopicCommands entries) {
-        this.state = state;
-        this.topics = state.topics();
-        this.entries = entries;
+    TopicCursors(
+            Catalog catalog,
+            TopicTable topicTable,
+            CursorCommands cursorCommands,
+            QueueCommands queueCommands,
+            TopicCommands topicCommands) {
+        this.catalog = catalog;
+        this.topicTable = topicTable;
+        this.cursorCommands = cursorCommands;
+        this.queueCommands = queueCommands;
+        this.topicCommands = topicCommands;
     }
 
     Result configure(List<LogState> partitions, Command.ConfigureTopicQueue command) {
@@ -39,7 +48,7 @@ final class TopicCursors {
                     .orElseThrow();
         }
         for (LogState log : partitions) {
-            state.byId.beforeChange(log);
+            catalog.byId.beforeChange(log);
             Result refused = QueueCommands.refuseQueue(log, queue, command.timestampMs());
             if (refused != null) {
                 return refused;
@@ -49,12 +58,12 @@ final class TopicCursors {
             long start = number < command.startOffsets().size()
                     ? command.startOffsets().get(number)
                     : 0;
-            Result _ = state.queues.configure(
+            Result _ = queueCommands.configure(
                     new QueueRequest.Configure(partitions.get(number).id, queue, command.settings(), start),
                     command.timestampMs());
         }
-        entries.store(first, next);
-        return LogStateMachine.done(first);
+        topicCommands.store(first, next);
+        return Results.done(first);
     }
 
     Result move(List<LogState> partitions, Command.MoveTopicCursor command) {
@@ -78,21 +87,21 @@ final class TopicCursors {
                 moves.add(new Command.CursorMove(log.id, cursor, Command.ANY_OFFSET, offset, Command.NO_EPOCH));
             }
         }
-        Result refused = state.cursors.move(moves, nowMs);
+        Result refused = cursorCommands.move(moves, nowMs);
         if (refused != null) {
             return refused;
         }
-        resets.forEach(reset -> state.queues.reset(reset, nowMs));
-        entries.store(
+        resets.forEach(reset -> queueCommands.reset(reset, nowMs));
+        topicCommands.store(
                 first, removes ? first.topic().without(cursor) : first.topic().withCursor(cursor));
-        return LogStateMachine.done(first);
+        return Results.done(first);
     }
 
     /**
      * Adds a queue to the topic once every partition has been given it individually. New settings of a queue are adopted in the same way.
      */
     void queueConfigured(LogState log, String queue) {
-        LogState first = topics.firstOf(log);
+        LogState first = topicTable.firstOf(log);
         QueueSettings settings = first == null ? null : settings(first, queue);
         if (first == null
                 || settings == null
@@ -104,12 +113,12 @@ final class TopicCursors {
         // Search from the end, so that a program that configures the partitions in order causes only one lookup for
         // each.
         for (int number = first.topic().partitions() - 1; number > 0; number--) {
-            QueueSettings other = settings(Objects.requireNonNull(state.log(name + "/" + number)), queue);
+            QueueSettings other = settings(Objects.requireNonNull(catalog.log(name + "/" + number)), queue);
             if (isNew ? other == null : !settings.equals(other)) {
                 return;
             }
         }
-        entries.store(first, first.topic().withQueue(queue, settings));
+        topicCommands.store(first, first.topic().withQueue(queue, settings));
     }
 
     private static @Nullable QueueSettings settings(LogState log, String queue) {
@@ -119,14 +128,14 @@ final class TopicCursors {
 
     /** Makes the cursor of a partition one of its topic, if every partition can have it. */
     void extendToTopic(LogState log, String cursor) {
-        LogState first = topics.firstOf(log);
+        LogState first = topicTable.firstOf(log);
         if (first == null || first.topic().cursors().contains(cursor)) {
             return;
         }
         List<LogState> partitions = IntStream.range(0, first.topic().partitions())
-                .mapToObj(number -> Objects.requireNonNull(state.log(LogName.parent(first.name()) + "/" + number)))
+                .mapToObj(number -> Objects.requireNonNull(catalog.log(LogName.parent(first.name()) + "/" + number)))
                 .toList();
-        partitions.forEach(state.byId::beforeChange);
+        partitions.forEach(catalog.byId::beforeChange);
         if (partitions.stream()
                 .allMatch(each -> !each.queues().containsKey(cursor)
                         && each.withCursors(cursors -> cursors.hasRoomFor(cursor, 0)))) {
@@ -134,18 +143,18 @@ final class TopicCursors {
                     .filter(each -> !each.cursors().containsKey(cursor))
                     .forEach(each -> {
                         boolean _ = each.commitCursor(cursor, 0);
-                        state.cursors.reread(each, cursor, 0);
+                        cursorCommands.reread(each, cursor, 0);
                     });
-            entries.store(first, first.topic().withCursor(cursor));
+            topicCommands.store(first, first.topic().withCursor(cursor));
         }
     }
 
     /** Notes that a cursor may have been removed from one log. The other partitions keep it as their own. */
     void removed(long logId, String cursor) {
-        LogState log = state.byId.get(logId);
-        LogState first = log == null || log.cursors().containsKey(cursor) ? null : topics.firstOf(log);
+        LogState log = catalog.byId.get(logId);
+        LogState first = log == null || log.cursors().containsKey(cursor) ? null : topicTable.firstOf(log);
         if (first != null) {
-            entries.store(first, first.topic().without(cursor));
+            topicCommands.store(first, first.topic().without(cursor));
         }
     }
 }

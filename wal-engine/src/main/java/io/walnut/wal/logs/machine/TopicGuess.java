@@ -25,15 +25,15 @@ final class TopicGuess {
 
     private record Count(long catalogVersion, int partitions) {}
 
-    private final LogStateMachine state;
+    private final Catalog catalog;
     private final Map<String, Count> large = new ConcurrentHashMap<>();
 
-    TopicGuess(LogStateMachine state) {
-        this.state = state;
+    TopicGuess(Catalog catalog) {
+        this.catalog = catalog;
     }
 
     int count(String name) {
-        long version = state.logs().catalogVersion();
+        long version = catalog.catalogVersion();
         int count = probe(name, SMALL);
         if (count < SMALL) {
             return count;
@@ -51,7 +51,7 @@ final class TopicGuess {
 
     private int probe(String name, int limit) {
         int count = 0;
-        while (count < limit && state.log(name + "/" + count) != null) {
+        while (count < limit && catalog.log(name + "/" + count) != null) {
             count++;
         }
         return count;
@@ -63,7 +63,7 @@ final class TopicGuess {
                 name,
                 first,
                 Math.max(1, count(name)),
-                state.logs().creationRequest(first.id).isEmpty());
+                catalog.creations.requestOf(first.id).isEmpty());
     }
 
     /** Infers the state that is stored for a topic at the version switch. The result is the same on every member. */
@@ -81,7 +81,7 @@ final class TopicGuess {
             // A queue that covers exactly an earlier size of the topic was not extended when the topic grew. Any other
             // incomplete queue was meant for individual partitions.
             long covered = IntStream.range(0, topic.partitions())
-                    .mapToObj(number -> state.log(name + "/" + number))
+                    .mapToObj(number -> catalog.log(name + "/" + number))
                     .takeWhile(log -> log != null && log.queues().containsKey(queue.getKey()))
                     .count();
             if (covered == topic.partitions() || (hasGrown && topic.sizes().contains((int) covered))) {
@@ -106,7 +106,7 @@ final class TopicGuess {
 
     private boolean haveAdjacentIds(String name, LogState first, int count) {
         return IntStream.range(1, count).allMatch(number -> {
-            LogState log = state.log(name + "/" + number);
+            LogState log = catalog.log(name + "/" + number);
             return log != null && log.id == first.id + number;
         });
     }
@@ -131,7 +131,7 @@ final class TopicGuess {
     }
 
     private long createdMs(String name, int number) {
-        LogState log = state.log(name + "/" + number);
+        LogState log = catalog.log(name + "/" + number);
         return log == null ? -1 : log.createdMs();
     }
 }

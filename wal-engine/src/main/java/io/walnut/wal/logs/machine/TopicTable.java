@@ -19,17 +19,19 @@ import org.jspecify.annotations.Nullable;
  * is also a log {@code NAME}. Before {@link StateVersion#STORED_TOPICS}, the answers come from {@link TopicGuess}. Does no I/O. Thread-safe.
  */
 public final class TopicTable {
-    private final LogStateMachine state;
+    private final Applied applied;
+    private final Catalog catalog;
     final TopicGuess guess;
 
-    TopicTable(LogStateMachine state) {
-        this.state = state;
-        this.guess = new TopicGuess(state);
+    TopicTable(Applied applied, Catalog catalog) {
+        this.applied = applied;
+        this.catalog = catalog;
+        this.guess = new TopicGuess(catalog);
     }
 
     /** Returns whether the state stores its topics. */
     public boolean areStored() {
-        return state.version() >= StateVersion.STORED_TOPICS;
+        return applied.version() >= StateVersion.STORED_TOPICS;
     }
 
     public Optional<KnownTopic> find(String name) {
@@ -51,7 +53,7 @@ public final class TopicTable {
         }
         List<Boundaries> all = new ArrayList<>();
         synchronized (first) { // held while a boundary is added
-            for (LogState log = first; log != null; log = state.log(name + "/" + all.size())) {
+            for (LogState log = first; log != null; log = catalog.log(name + "/" + all.size())) {
                 all.add(log.boundaries());
             }
         }
@@ -69,7 +71,7 @@ public final class TopicTable {
      * logs, and passes the name of the last one to {@code next} unless there are no more.
      */
     public List<KnownTopic> preview(String after, int limit, Consumer<String> next) {
-        List<LogState> logs = state.byName.list("", after, limit);
+        List<LogState> logs = catalog.byName.list("", after, limit);
         if (logs.size() == limit) {
             next.accept(logs.getLast().name());
         }
@@ -93,12 +95,12 @@ public final class TopicTable {
 
     /** A single log can have the common name of numbered logs, and then hides them. */
     boolean isReachedByCommonName(LogState log) {
-        return firstOf(log) != null && state.log(LogName.parent(log.name())) == null;
+        return firstOf(log) != null && catalog.log(LogName.parent(log.name())) == null;
     }
 
     @Nullable
     LogState first(String name) {
-        return state.log(name + "/0");
+        return catalog.log(name + "/0");
     }
 
     void checkInvariants(Violations violations, LogState log) {
@@ -112,7 +114,7 @@ public final class TopicTable {
         }
         String name = LogName.parent(log.name());
         for (int number = 0; number <= Math.min(topic.partitions(), LogSeries.MAX_LOGS - 1); number++) {
-            LogState partition = state.log(name + "/" + number);
+            LogState partition = catalog.log(name + "/" + number);
             violations.check(
                     (partition != null) == (number < topic.partitions()), "a topic ends at its first missing number");
             if (partition != null) {

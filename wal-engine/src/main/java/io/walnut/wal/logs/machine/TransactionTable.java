@@ -49,20 +49,26 @@ final class TransactionTable {
 
     private static final Result DONE = Result.applied();
 
-    private final LogStateMachine state;
+    private final Applied applied;
+    private final StateClock clock;
+    private final Catalog catalog;
+    private final IndexState index;
     private final Map<String, TransactionInfo> byId = new ConcurrentSkipListMap<>();
     private final Map<Long, TransactionInfo> byProducer = new ConcurrentHashMap<>();
     private final AtomicLong heapBytes = new AtomicLong();
 
-    TransactionTable(LogStateMachine state) {
-        this.state = state;
+    TransactionTable(Applied applied, StateClock clock, Catalog catalog, IndexState index) {
+        this.applied = applied;
+        this.clock = clock;
+        this.catalog = catalog;
+        this.index = index;
     }
 
     Result init(Command.InitTransactions init, long nowMs) {
         TransactionInfo known = byId.get(init.id());
         ProducerEpoch expected = init.expected();
         if (known == null && byProducer.size() >= MAX_IDS) {
-            return LogStateMachine.rejected(
+            return Results.rejected(
                     Reason.TRANSACTION_LIMIT,
                     "there are " + MAX_IDS + " transactional ids, which is the maximum; reuse ids, or try again later");
         }
@@ -101,9 +107,9 @@ final class TransactionTable {
         return withCurrent(join.id(), join.producer(), known -> {
             Set<Long> added = new LinkedHashSet<>();
             for (long logId : join.logIds()) {
-                LogState log = state.byId.get(logId);
+                LogState log = catalog.byId.get(logId);
                 if (log == null) {
-                    return LogStateMachine.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
+                    return Results.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
                 }
                 if (log.openTransaction(join.producer().producerId()) == null) {
                     added.add(logId);
@@ -112,17 +118,17 @@ final class TransactionTable {
             List<Long> all = new ArrayList<>(known.logIds());
             all.addAll(added);
             if (all.size() > MAX_LOGS) {
-                return LogStateMachine.rejected(
+                return Results.rejected(
                         Reason.TRANSACTION_LIMIT,
                         "the transaction would have " + all.size() + " logs, expected at most " + MAX_LOGS
                                 + "; commit more often");
             }
             var open = new OpenTransaction(known.producer(), OffsetRanges.NONE);
-            added.forEach(
-                    logId -> Objects.requireNonNull(state.byId.forChange(logId)).join(open));
+            added.forEach(logId ->
+                    Objects.requireNonNull(catalog.byId.forChange(logId)).join(open));
             // Forget the previous instance: a producer that is using its epoch has no reason to ask for that epoch
             // again.
-            ProducerEpoch previous = state.version() >= StateVersion.EPOCH_PER_TRANSACTION ? null : known.previous();
+            ProducerEpoch previous = applied.version() >= StateVersion.EPOCH_PER_TRANSACTION ? null : known.previous();
             put(new TransactionInfo(
                     known.id(),
                     known.producer(),
@@ -149,7 +155,7 @@ final class TransactionTable {
             return endEpoch(end, nowMs);
         }
         TransactionInfo last = byId.get(end.id());
-        if (state.version() >= StateVersion.TIMEOUT_RECOVERY
+        if (applied.version() >= StateVersion.TIMEOUT_RECOVERY
                 && !end.commit()
                 && last != null
                 && last.status() == Status.ABORTED
@@ -189,7 +195,7 @@ final class TransactionTable {
     }
 
     private static Result notOpen(TransactionInfo known, Command.EndTransaction end) {
-        return LogStateMachine.rejected(
+        return Results.rejected(
                 Reason.TRANSACTION_STATE,
                 "cannot " + (end.commit() ? "commit" : "abort") + " a transaction that is "
                         + known.status().name().toLowerCase(Locale.ROOT) + "; expected an open one");
@@ -217,7 +223,7 @@ final class TransactionTable {
      * Later epochs abort nothing: only the group coordinator writes transactions with an epoch, and its successor continues them.
      */
     void fenceWriters(LogState log, long nowMs) {
-        if (state.version() >= StateVersion.HIDDEN_RECORDS) {
+        if (applied.version() >= StateVersion.HIDDEN_RECORDS) {
             for (OpenTransaction open : log.openTransactions()) {
                 if (open.offsets().size() > 0) {
                     abortAndFence(
@@ -233,7 +239,7 @@ final class TransactionTable {
     /** In the same epoch, the producer could join again and commit the second half of its transaction. */
     private void abortAndFence(TransactionInfo known, long nowMs) {
         endInLogs(known, false);
-        ProducerEpoch previous = state.version() >= StateVersion.TIMEOUT_RECOVERY
+        ProducerEpoch previous = applied.version() >= StateVersion.TIMEOUT_RECOVERY
                         && known.producer().epoch() < ProducerEpoch.MAX_EPOCH
                 ? known.producer()
                 : null;
@@ -244,15 +250,15 @@ final class TransactionTable {
     private void endInLogs(TransactionInfo known, boolean commit) {
         long producerId = known.producer().producerId();
         for (long logId : known.logIds()) {
-            LogState log = state.byId.recoverable(logId);
+            LogState log = catalog.byId.recoverable(logId);
             if (log != null) {
-                state.byId.beforeChange(log);
+                catalog.byId.beforeChange(log);
                 if (!commit) {
-                    state.abort(log, producerId);
-                } else if (log.leave(producerId).size() > 0 && state.version() >= StateVersion.HIDDEN_RECORDS) {
+                    index.abort(log, producerId);
+                } else if (log.leave(producerId).size() > 0 && applied.version() >= StateVersion.HIDDEN_RECORDS) {
                     log.markEndAsHidden();
                 }
-                if (state.version() >= StateVersion.ANY_SEQUENCE) {
+                if (applied.version() >= StateVersion.ANY_SEQUENCE) {
                     log.keepLastBatch(producerId);
                 }
             }
@@ -326,7 +332,7 @@ final class TransactionTable {
 
     /** Returns whether a log must keep a producer, however long it has been idle. */
     boolean needs(LogState log, ProducerState producer) {
-        if (state.version() >= StateVersion.ANY_SEQUENCE) {
+        if (applied.version() >= StateVersion.ANY_SEQUENCE) {
             return log.openTransaction(producer.id) != null;
         }
         TransactionInfo known = byProducer.get(producer.id);
@@ -340,7 +346,7 @@ final class TransactionTable {
 
     /** See {@link Transactions#expiry}. */
     List<Command> expiry(long visibleMs, long idleMs, int idsPerCommand) {
-        long nowMs = state.storedTime(visibleMs);
+        long nowMs = clock.storedTime(visibleMs);
         return byProducer.values().stream()
                 .filter(known -> known.hasExpired(nowMs, idleMs))
                 .map(known -> known.producer().producerId())
@@ -364,7 +370,7 @@ final class TransactionTable {
                     known.status() == Status.OPEN || (known.logIds().isEmpty() && !known.pinned()),
                     "only an open transaction has logs or a pin");
             for (long logId : known.logIds()) {
-                LogState log = state.byId.recoverable(logId);
+                LogState log = catalog.byId.recoverable(logId);
                 if (log != null) {
                     OpenTransaction open = log.openTransaction(producerId);
                     violations.check(

@@ -4,16 +4,21 @@ import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.LogsById;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 
 /** Reads the Kafka transactions of a state. Does no I/O. Thread-safe. */
 public final class Transactions {
-    private final LogStateMachine state;
+    private final StateClock clock;
+    private final LogsById byId;
+    private final TransactionTable transactionTable;
 
-    Transactions(LogStateMachine state) {
-        this.state = state;
+    Transactions(StateClock clock, LogsById byId, TransactionTable transactionTable) {
+        this.clock = clock;
+        this.byId = byId;
+        this.transactionTable = transactionTable;
     }
 
     /**
@@ -21,31 +26,31 @@ public final class Transactions {
      * and the end of the log. Empty if the log does not exist.
      */
     public OptionalLong stableOffset(long logId) {
-        LogState log = state.byId.get(logId);
+        LogState log = byId.get(logId);
         return log == null ? OptionalLong.empty() : OptionalLong.of(log.stableOffset());
     }
 
     /** Returns the open transactions that a log has joined. An aborted one leaves this list at the moment its records are removed. */
     public List<OpenTransaction> openIn(long logId) {
-        LogState log = state.byId.get(logId);
+        LogState log = byId.get(logId);
         return log == null ? List.of() : log.openTransactions();
     }
 
     /** Returns the open transaction of one producer in a log; see {@link #openIn}. */
     public Optional<OpenTransaction> open(long logId, long producerId) {
-        return Optional.ofNullable(state.byId.get(logId)).map(log -> log.openTransaction(producerId));
+        return Optional.ofNullable(byId.get(logId)).map(log -> log.openTransaction(producerId));
     }
 
     /** Returns a transactional id, if it is known. */
     public Optional<TransactionInfo> find(String id) {
-        return Optional.ofNullable(state.transactions.get(id))
-                .map(known -> state.rewinds().visible(known));
+        return Optional.ofNullable(transactionTable.get(id))
+                .map(known -> clock.rewinds().visible(known));
     }
 
     /** Returns all transactional ids, sorted. */
     public List<TransactionInfo> all() {
-        return state.transactions.all().stream()
-                .map(known -> state.rewinds().visible(known))
+        return transactionTable.all().stream()
+                .map(known -> clock.rewinds().visible(known))
                 .toList();
     }
 
@@ -53,6 +58,6 @@ public final class Transactions {
      * Returns the commands that abort the transactions that have timed out, and forget the ids that have been idle for {@code idleMs}.
      */
     public List<Command> expiry(long nowMs, long idleMs, int idsPerCommand) {
-        return state.transactions.expiry(nowMs, idleMs, idsPerCommand);
+        return transactionTable.expiry(nowMs, idleMs, idsPerCommand);
     }
 }

@@ -91,7 +91,7 @@ class FormerNamesTest {
 
         assertThat(IntStream.range(0, count).filter(number -> logs.state.keys().formerEnd("account/" + number) == 0))
                 .isEmpty();
-        assertThat(logs.state.keys.formerNames.save()).hasSize(FormerNames.MAX_NAMES + 1);
+        assertThat(logs.state.keyState.formerNames.save()).hasSize(FormerNames.MAX_NAMES + 1);
         assertThat(ends("unrelated")).containsExactly(0L);
     }
 }

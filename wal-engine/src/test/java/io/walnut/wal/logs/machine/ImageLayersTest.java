@@ -196,7 +196,7 @@ class ImageLayersTest {
             }
         }
         assertThat(mostLayers).isGreaterThan(2);
-        assertThat(state.files().endLsn).as("batches were moved to files").isPositive();
+        assertThat(state.index.files().endLsn).as("batches were moved to files").isPositive();
     }
 
     @Test

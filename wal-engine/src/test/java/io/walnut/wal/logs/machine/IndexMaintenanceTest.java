@@ -175,7 +175,7 @@ class IndexMaintenanceTest {
     void filesWithThreeLevelsAnswerAsTheHeapDoes() throws Exception {
         start(40, 20_000);
         fill(200, 1000);
-        assertThat(state.files().list.getFirst().blocks).isGreaterThan(200);
+        assertThat(state.index.files().list.getFirst().blocks).isGreaterThan(200);
         assertThat(state.batches().inHeap()).isLessThan(20_000);
         assertSame(state, heap);
 

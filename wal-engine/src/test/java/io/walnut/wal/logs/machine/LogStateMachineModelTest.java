@@ -87,7 +87,7 @@ class LogStateMachineModelTest {
             for (int i = random.nextInt(8) / 5; i > 0; i--) {
                 boolean _ = maintenance.step(Long.MAX_VALUE);
             }
-            if (state.withRemovals.isEmpty()) {
+            if (state.index.withRemovals.isEmpty()) {
                 assertThat(state.batches().neededLsn())
                         .as("needed at step %d", step)
                         .isEqualTo(model.neededLsn());
@@ -120,7 +120,9 @@ class LogStateMachineModelTest {
                     .as("image after a replay without reloads")
                     .isEqualTo(save(state));
         } else {
-            assertThat(state.files().endLsn).as("batches were moved to files").isPositive();
+            assertThat(state.index.files().endLsn)
+                    .as("batches were moved to files")
+                    .isPositive();
         }
         for (LogInfo log : replayed.logs().list("", "", Integer.MAX_VALUE)) {
             replayed.apply(++lsn, new Command.Delete(log.name(), log.id()).encode());

@@ -111,7 +111,7 @@ class RecordTimeSearchTest {
                         .toList()));
         logs.maintain();
         logs.apply(new Command.Trim("a", 1, 2));
-        assertThat(logs.state.files().list.getFirst().blocks).isGreaterThan(160);
+        assertThat(logs.state.index.files().list.getFirst().blocks).isGreaterThan(160);
         var reads = new AtomicLong();
         logs.storage.refuse((_, _, _) -> reads.incrementAndGet());
 

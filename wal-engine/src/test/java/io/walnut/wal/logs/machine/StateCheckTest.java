@@ -143,18 +143,18 @@ class StateCheckTest {
             a.extras.cursors.queues.*.nextOffset   | -1 | ranges of jobs are delivered and do not overlap
             a.extras.cursors.queues.*.nextOffset   |  2 | a queue lies within its log
             b.localOffset                          |  1 | the local part follows the archived part
-            state.nextLogId                        | -1 | the id of a log has been assigned
-            state.batchesInHeap                    |  1 | the batches in the heap are counted
-            state.byName.blocks                    |  0 | the logs with a name are those that exist
+            state.catalog.nextLogId                | -1 | the id of a log has been assigned
+            state.index.batchesInHeap                    |  1 | the batches in the heap are counted
+            state.catalog.byName.blocks                    |  0 | the logs with a name are those that exist
             state.byId.pages                       |  0 | the logs are counted
             state.byId.heap.jobBytes               | -999 | the meter of the heap agrees with the logs
-            state.transactions.byProducer          |  0 | a transactional id is found by its producer
-            state.transactions.heapBytes           |  1 | the heap of transactional ids is counted
+            state.transactionTable.byProducer          |  0 | a transactional id is found by its producer
+            state.transactionTable.heapBytes           |  1 | the heap of transactional ids is counted
             state.archive.table.chunks             |  0 | an extent lies in a known pack
             state.archive.table.storedBytes        |  1 | the packs are counted
-            state.keys.writes.size                 |  1 | the recent writes of keys fit into their ring
-            state.keys.idempotency.firstNumber     |  1 | an idempotency key is in the heap or stored
-            state.keys.idempotency.logId           |  9 | the state can be read
+            state.keyState.writes.size                 |  1 | the recent writes of keys fit into their ring
+            state.keyState.idempotency.firstNumber     |  1 | an idempotency key is in the heap or stored
+            state.keyState.idempotency.logId           |  9 | the state can be read
             state.access.heapBytes                 |  1 | the heap of users and ACLs is counted
             """)
     void damageBreaksAnInvariant(String path, long change, String invariant) throws Exception {
@@ -182,7 +182,7 @@ class StateCheckTest {
 
     @Test
     void batchesOutsideTheHeapNeedTheirFile() {
-        logs.state.replaceFiles(new IndexFiles(null, List.of(), logs.state.files().endLsn));
+        logs.state.replaceFiles(new IndexFiles(null, List.of(), logs.state.index.files().endLsn));
 
         assertThat(invariants(logs.state.check()))
                 .containsExactly("the first live batch outside the heap is in an index file");

@@ -303,14 +303,14 @@ final class TableCommands {
     }
 
     private LogSeries series(String name) {
-        int partitions = state.log(name) == null ? state.topics().partitions(name) : 0;
+        int partitions = state.catalog.log(name) == null ? state.topics().partitions(name) : 0;
         return new LogSeries(name, Command.ANY_LOG, (int) option("partitions", partitions));
     }
 
     private long id(String log) {
         return log.startsWith("#")
                 ? Long.parseLong(log.substring(1))
-                : Objects.requireNonNull(state.log(log), () -> "there is no log " + log).id;
+                : Objects.requireNonNull(state.catalog.log(log), () -> "there is no log " + log).id;
     }
 
     private String word() {

@@ -84,7 +84,7 @@ final class TableText {
 
     /** Describes a log or a topic without names and ids. The settings of a partition are left out if they are those of its topic. */
     static List<String> logs(LogStateMachine state, String name) {
-        if (state.log(name) != null) {
+        if (state.catalog.log(name) != null) {
             return log(state, name, "");
         }
         TopicState topic = state.topics().find(name).orElseThrow().state();
@@ -107,7 +107,7 @@ final class TableText {
     }
 
     private static List<String> log(LogStateMachine state, String name, String usualSettings) {
-        LogState log = Objects.requireNonNull(state.log(name));
+        LogState log = Objects.requireNonNull(state.catalog.log(name));
         LogInfo info = state.logs().describe(name).orElseThrow();
         List<String> lines = new ArrayList<>();
         lines.add("offsets %d..%d, created at %d, writer epoch %d%s"

@@ -1,0 +1,80 @@
+package io.walnut.wal.logs.machine;
+
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.NameChange;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.state.Deletion;
+import io.walnut.wal.logs.state.LogState;
+import java.util.List;
+import java.util.Map;
+
+/** Brings back deleted logs. Used by the applying thread. */
+final class Undeletes {
+    private final StateClock clock;
+    private final Listeners listeners;
+    private final CursorCommands cursorCommands;
+    private final QueueCommands queueCommands;
+    private final DeletedLogs deletedLogs;
+    private final DeleteCommands deletes;
+    private final Publishing publishing;
+
+    Undeletes(
+            StateClock clock,
+            Listeners listeners,
+            CursorCommands cursorCommands,
+            QueueCommands queueCommands,
+            DeletedLogs deletedLogs,
+            DeleteCommands deletes,
+            Publishing publishing) {
+        this.clock = clock;
+        this.listeners = listeners;
+        this.cursorCommands = cursorCommands;
+        this.queueCommands = queueCommands;
+        this.deletedLogs = deletedLogs;
+        this.deletes = deletes;
+        this.publishing = publishing;
+    }
+
+    /** No consumer could extend a lock while its log was deleted. */
+    Result apply(Command.Undelete undelete) {
+        if (undelete.timestampMs() == 0) {
+            return bringBack(undelete);
+        }
+        long _ = clock.advanceTime(undelete.timestampMs());
+        List<LogState> logs = deletedLogs.logsOf(undelete.id());
+        Result result = bringBack(undelete);
+        if (result instanceof Result.Done) {
+            logs.forEach(log -> queueCommands.renewLocks(log, undelete.timestampMs()));
+        }
+        return result;
+    }
+
+    private Result bringBack(Command.Undelete undelete) {
+        Deletion deletion = deletedLogs.deletionOf(undelete.id());
+        if (deletion == null) {
+            return Results.rejected(
+                    Reason.LOG_NOT_FOUND, "there is no deleted log or topic with the id " + undelete.id());
+        }
+        LogState first = deletedLogs.logsOf(deletion.id()).getFirst();
+        return publishing
+                .refuse(first, undelete.name(), deletion.partitions(), false)
+                .orElseGet(() -> {
+                    if (!DeletedLogs.named(deletion, first).name().equals(undelete.name())) {
+                        deletes.noteFormerNames(deletion);
+                    }
+                    List<LogState> all = deletedLogs.take(deletion);
+                    all.forEach(log -> log.setDeletion(null));
+                    Map<Setting, Long> changes = undelete.changes();
+                    all.forEach(log -> log.configure(changes));
+                    all.forEach(cursorCommands::rereadAll); // a letter may name another log that had this name
+                    if (deletion.partitions() > 0) {
+                        all.getFirst().setTopic(all.getFirst().topic().withSettings(changes));
+                    }
+                    publishing.publish(all, all.getFirst().name(), undelete.name(), deletion.partitions());
+                    listeners.announce(NameChange.Kind.UNDELETED, undelete.name(), deletion.partitions());
+                    return Results.done(all.getFirst());
+                });
+    }
+}
